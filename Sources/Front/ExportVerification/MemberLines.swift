@@ -6,8 +6,6 @@ struct MemberLines {
     private var bytes: [UInt8] = []
     private var offset: Int = 0
 
-    init() {}
-
     init(_ bytes: [UInt8], of name: String) throws(ProofError) {
         guard !bytes.isEmpty else { throw ProofError("\(name) is empty") }
         guard bytes.last == 0x0A else { throw ProofError("the last line of \(name) is cut off") }

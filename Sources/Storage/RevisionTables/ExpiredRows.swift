@@ -47,7 +47,6 @@ package struct ExpiredRows: Equatable, Sendable {
     package init() {}
 
     package var isEmpty: Bool { masks.isEmpty && erased.isEmpty }
-    package var memoryByteCount: Int { masks.reduce(0) { $0 + $1.survivors.memoryByteCount } }
 
     func contains(_ sequence: Sequence) -> Bool {
         if !erased.isEmpty, hasErased(in: sequence..<sequence.advanced(by: 1)) { return true }

@@ -37,7 +37,6 @@ package struct IndexTables: Sendable {
     }
 
     package var rowCount: Int { tables.reduce(0) { $0 + $1.rowCount } }
-    package var byteCount: Int { tables.reduce(0) { $0 + $1.byteCount } }
     /// Bytes that filters and fences need in memory: about 2.1 a key.
     package var memoryByteCount: Int { tables.reduce(0) { $0 + $1.memoryByteCount } }
 

@@ -19,8 +19,6 @@ package struct SegmentRows {
         self.part = part
     }
 
-    package var count: Int { rows.count }
-
     /// The events that have a row.
     package var sequences: SequenceBits {
         rows.reduce(into: SequenceBits()) { $0.insert($1.sequence) }

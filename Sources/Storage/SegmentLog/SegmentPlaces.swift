@@ -77,7 +77,6 @@ package final class ArchiveReader<D: Disk> {
 
     private let disk: D
     private let hash = SHA256()
-    private let reader: LogReader<D>
     /// Used last at the end.
     private var kept: [Kept] = []
     /// The chunk digests that were loaded last: each chunk that a peer fetches needs them.
@@ -85,7 +84,6 @@ package final class ArchiveReader<D: Disk> {
 
     package init(disk: D) {
         self.disk = disk
-        reader = LogReader(disk: disk)
     }
 
     /// Where the entries of a segment of `manifest` are; `place` counts its segments.

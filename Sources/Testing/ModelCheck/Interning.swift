@@ -151,8 +151,6 @@ struct ModelTables {
     private var messageNumbers: [[UInt8]: UInt32] = [:]
     private var steps: [UInt64: [ModelStep]] = [:]
 
-    var stepCount: Int { steps.count }
-
     mutating func number(of node: ModelNode) -> UInt32 {
         var bytes = [UInt8(node.core.id.value)]
         node.appendState(to: &bytes) { UInt8($0.value) }

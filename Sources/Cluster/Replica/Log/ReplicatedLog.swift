@@ -177,9 +177,6 @@ struct ReplicatedLog {
 
     // MARK: The work of a turn
 
-    /// Rows of the index that cost as much as one look-up.
-    static var rowsPerLookup: Int { 64 }
-
     /// Begins a part of the turn that may make `lookupsPerTurn` look-ups in the index of revisions.
     mutating func beginLookups() { lookupsBefore = lookupCount + index.blockCount }
 

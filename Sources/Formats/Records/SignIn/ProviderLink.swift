@@ -12,7 +12,6 @@ package struct ProviderIdentity: Comparable, Hashable, Sendable {
         (issuerText, subjectText) = (Array(issuer.utf8), Array(subject.utf8))
     }
 
-    package var issuer: String { String(decoding: issuerText, as: UTF8.self) }
     package var subject: String { String(decoding: subjectText, as: UTF8.self) }
 
     package func isOf(_ provider: IdentityProvider?) -> Bool {

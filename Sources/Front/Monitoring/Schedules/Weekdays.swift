@@ -22,6 +22,4 @@ struct Weekdays: Equatable, Sendable {
     func contains(day: Int) -> Bool { contains(Self.weekday(ofDay: day)) }
 
     mutating func insert(_ weekday: Int) { bits |= 1 << weekday }
-
-    mutating func remove(_ weekday: Int) { bits &= ~(1 << weekday) }
 }

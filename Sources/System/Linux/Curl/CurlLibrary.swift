@@ -80,7 +80,6 @@ enum CurlOption: Int32, CaseIterable {
 
 /// The values that are read from libcurl after a transfer (CURLINFO).
 enum CurlResultItem: Int32 {
-    case responseCode = 0x20_0002
     case verifyResult = 0x20_000D
     case connectCode = 0x20_0016
     case systemError = 0x20_0019

@@ -46,7 +46,6 @@ package struct RetentionModel {
     /// Situations that the log went through.
     private(set) var reached: [CoverageCase] = []
     private(set) var doneCount = 0
-    private(set) var abandonedCount = 0
     /// The most microseconds by which a scheduled run's time bound passed those of all earlier runs.
     /// The first scheduled run does not count. Of abandoned runs, only that one sets a bound.
     private(set) var longestScheduledAdvance: Int64 = 0
@@ -194,7 +193,6 @@ package struct RetentionModel {
         case .compactAbandoned(let index, let reason):
             guard let open, open.index == index, !open.isDone else { return }
             self.open = nil
-            abandonedCount += 1
             guard reason != .superseded, open.compaction.isStepOfRun else { return }
             (run, highestBound) = (nil, boundWithoutRun)
         case .collect(let index):

@@ -4,14 +4,6 @@ import Records
 
 /// What the clients do: draws operations, and remembers what each client is at.
 struct Workload {
-    enum Step {
-        case append(content: Int, expected: Revision?)
-        case event(uniqueID: [UInt8])
-        case page(from: Sequence, stale: Bool)
-        case createToken
-        case revokeToken
-    }
-
     struct Client {
         /// The operation under way, by place in the history.
         var operation: Int?

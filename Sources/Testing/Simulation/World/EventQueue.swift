@@ -21,7 +21,6 @@ struct EventQueue<Event> {
     private var free: [Int] = []
     private var inserted: UInt64 = 0
 
-    var count: Int { slots.count }
     var nextTime: Instant? { slots.first?.time }
 
     mutating func insert(_ event: Event, at time: Instant) {
