@@ -45,7 +45,7 @@ import Testing
             array.element(to: &output)
             JSONWriter.appendNull(to: &output)
             array.element(to: &output)
-            JSONWriter.appendRaw(Array("x{}x".utf8).span, in: 1..<3, to: &output)
+            JSONWriter.appendRaw("{}", to: &output)
             array.close(to: &output)
             object.name("a\"b", to: &output)
             JSONObjectWriter(to: &output).close(to: &output)

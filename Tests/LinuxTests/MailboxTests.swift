@@ -5,8 +5,8 @@ struct MailboxTests {
     @Test func `messages come out in order, all at once, and once`() throws {
         let box = try Mailbox<Int>()
         box.put(1)
-        box.put(contentsOf: [2, 3])
-        box.put(contentsOf: [])
+        box.put(2)
+        box.put(3)
         var messages: [Int] = []
         box.take(into: &messages)
         #expect(messages == [1, 2, 3])
@@ -71,7 +71,7 @@ struct MailboxTests {
             while messages.last != 1_000 {
                 messages.removeAll(keepingCapacity: true)
                 there.waitAndTake(into: &messages)
-                back.put(contentsOf: messages)
+                for message in messages { back.put(message) }
             }
         }
         for number in 1...1_000 {
@@ -98,7 +98,7 @@ struct MailboxTests {
     @Test func `more messages than the limit end the process`() async {
         await #expect(processExitsWith: .failure) {
             let box = try Mailbox<Int>(limit: 2)
-            box.put(contentsOf: [1, 2, 3])
+            for number in 1...3 { box.put(number) }
         }
     }
 }

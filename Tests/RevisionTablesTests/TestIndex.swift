@@ -172,7 +172,7 @@ func finish(
 ) throws {
     var table: IndexTable?
     while table == nil { table = try merge.step(byteBudget: 1_000, disk: disk) }
-    try IndexTables.remove(tables.adopt(try #require(table)), disk: disk)
+    try disk.remove(tables.adopt(try #require(table)).map(\.file))
 }
 
 /// The error that `operation` throws; nil when it does not.

@@ -53,26 +53,6 @@ package struct Configuration: Equatable, Sendable {
     }
 }
 
-// MARK: - The changes of an operator
-
-extension Configuration {
-    /// With one more learner.
-    package func adding(_ id: NodeID) -> Configuration {
-        Configuration(voters: voters, learners: learners + [id])
-    }
-
-    /// With a learner that votes from now on.
-    package func promoting(_ id: NodeID) -> Configuration {
-        Configuration(voters: voters + [id], learners: learners.filter { $0 != id })
-    }
-
-    /// Without a member. Traps when it is the last voter.
-    package func removing(_ id: NodeID) -> Configuration {
-        Configuration(
-            voters: voters.filter { $0 != id }, learners: learners.filter { $0 != id })
-    }
-}
-
 // MARK: - Entries
 
 extension Configuration {

@@ -62,13 +62,6 @@ package enum JSONWriter {
             contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// Appends the bytes in `range` as they are.
-    package static func appendRaw(
-        _ bytes: Span<UInt8>, in range: Range<Int>, to output: inout [UInt8]
-    ) {
-        output.append(bytes.extracting(range))
-    }
-
     /// Appends one byte of a string.
     static func appendEscaped(_ byte: UInt8, to output: inout [UInt8]) {
         if byte == 0x22 || byte == 0x5C {

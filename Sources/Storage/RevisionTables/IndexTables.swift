@@ -94,11 +94,6 @@ package struct IndexTables: Sendable {
         measure()
     }
 
-    /// Removes the files of tables that are not used any more.
-    package static func remove(_ tables: [IndexTable], disk: some Disk) throws(DiskError) {
-        try disk.remove(tables.map(\.file))
-    }
-
     /// Removes all tables: the next start builds them from the segments.
     package static func removeAll(on disk: some Disk) throws(DiskError) {
         try disk.remove(try disk.list().filter { TableName($0) != nil })

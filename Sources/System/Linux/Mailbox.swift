@@ -70,17 +70,6 @@ package final class Mailbox<Message: Sendable>: Sendable {
         if count == 1 { wakeup.signal() }
     }
 
-    /// Puts all of `messages` in at once, with at most one signal.
-    package func put(contentsOf messages: [Message]) {
-        guard !messages.isEmpty else { return }
-        let count = waiting.withLock { waiting in
-            waiting.append(contentsOf: messages)
-            return waiting.count
-        }
-        precondition(count <= limit, "\(count) messages in a box of \(limit)")
-        if count == messages.count { wakeup.signal() }
-    }
-
     /// Swaps all that waits into `messages`, which must be empty (its capacity is used again).
     ///
     /// Call it when the wakeup is readable. It may find nothing.
