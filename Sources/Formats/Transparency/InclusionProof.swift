@@ -24,11 +24,7 @@ package struct InclusionProof: Equatable, Sendable {
         var lines = [
             Self.firstLine, "extra \(Base64.encode(leafEntry))", "index \(leaf)",
         ]
-        for hash in path {
-            var bytes: [UInt8] = []
-            hash.append(to: &bytes)
-            lines.append(Base64.encode(bytes))
-        }
+        lines += ProofHashes.lines(of: path)
         return lines.joined(separator: "\n") + "\n\n" + note
     }
 
@@ -43,13 +39,7 @@ package struct InclusionProof: Equatable, Sendable {
             let index = lines.popFirst(), index.hasPrefix("index "),
             let leaf = UInt64(index.dropFirst(6)), index == "index \(leaf)", lines.count <= 64
         else { return nil }
-        var path: [Digest] = []
-        for line in lines {
-            guard let hash = Base64.decode(String(line)), hash.count == Digest.byteCount else {
-                return nil
-            }
-            path.append(Digest(hash))
-        }
+        guard let path = ProofHashes.parse(lines) else { return nil }
         self.init(
             leafEntry: entry, leaf: leaf, path: path, note: String(text[gap.upperBound...]))
     }

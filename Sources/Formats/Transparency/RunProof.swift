@@ -23,11 +23,7 @@ package struct RunProof: Equatable, Sendable {
 
     package var text: String {
         var lines = [Self.firstLine, "first \(first)", "count \(count)"]
-        for hash in outside {
-            var bytes: [UInt8] = []
-            hash.append(to: &bytes)
-            lines.append(Base64.encode(bytes))
-        }
+        lines += ProofHashes.lines(of: outside)
         return lines.joined(separator: "\n") + "\n\n" + note
     }
 
@@ -41,13 +37,7 @@ package struct RunProof: Equatable, Sendable {
             let count = Self.number("count", lines.popFirst()), lines.count <= 128,
             !first.addingReportingOverflow(count).overflow
         else { return nil }
-        var outside: [Digest] = []
-        for line in lines {
-            guard let hash = Base64.decode(String(line)), hash.count == Digest.byteCount else {
-                return nil
-            }
-            outside.append(Digest(hash))
-        }
+        guard let outside = ProofHashes.parse(lines) else { return nil }
         self.init(
             first: first, count: count, outside: outside, note: String(text[gap.upperBound...]))
     }
