@@ -10,8 +10,6 @@ struct Workload {
         /// What to ask again, after an answer that left it open.
         var again: History.Request?
         var attempts = 0
-        /// Begins nothing new.
-        var isDone = false
     }
 
     var clients: [Client]

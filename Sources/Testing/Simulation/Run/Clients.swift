@@ -14,10 +14,7 @@ extension Simulation {
             workload.clients[place].again = nil
             return begin(again, client: place)
         }
-        guard isSafetyPhase else {
-            workload.clients[place].isDone = true
-            return
-        }
+        guard isSafetyPhase else { return }
         workload.clients[place].attempts = 0
         begin(drawRequest(), client: place)
     }
