@@ -106,7 +106,7 @@ def test_servers_and_members_by_hand(terminal, servers):
     terminal.run_until_done(block("--address 10.0.0.4:7401\n"))
     servers.enter_context(terminal.started(block("/4 --join")))
     terminal.run_until_done(block("promote 4", "runbooks"))
-    terminal.run_until_done(block("transfer 2", "operating"))
+    terminal.run_until_done(block("transfer 2", "cluster"))
     nodes[2].close()
     until_reachable([1, 3, 4])
     move = replaced(block("--listen 10.1.0.2"), {"daybook member": "retry daybook member"})
