@@ -1,7 +1,8 @@
 """The limit of sessions, filled without hashing 50,000 passwords.
 
 A gateway that has verified a password sends the leader a command with the new session. The benchmark
-sends its own cluster the same command (docs/reference/peer-protocol.md and record-format.md).
+sends its own cluster the same command (docs/internals/peer-protocol.md,
+docs/reference/record-format.md).
 """
 
 import base64

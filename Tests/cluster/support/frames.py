@@ -1,4 +1,4 @@
-"""The frames of the nodes' port (docs/reference/peer-protocol.md), as far as bad ones need them."""
+"""The frames of the nodes' port (docs/internals/peer-protocol.md), as far as bad ones need them."""
 
 import functools
 import os
