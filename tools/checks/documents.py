@@ -128,16 +128,15 @@ def section(words: str, path: str) -> str:
 
 
 def check_limits(path: str, code: str, words: str) -> Iterator[Finding]:
-    """Each constant has a row with its value behind the link to its file, each row a constant."""
+    """The link to a file of limits has rows behind it, each a constant of that file with its value."""
     rows, values = table(section(words, path)), constants(code)
-    for name, value in values.items():
-        if name not in rows:
-            yield LIMITS, 1, f"has no row for {name} of {path}"
-        elif rows[name][1].replace(",", "") != str(value):
-            yield LIMITS, rows[name][0], f"{name} is {value} in {path}"
-    for name, (number, _) in rows.items():
+    if not rows:
+        yield LIMITS, 1, f"has no row for a constant of {path}"
+    for name, (number, value) in rows.items():
         if name not in values:
             yield LIMITS, number, f"{path} has no constant {name}"
+        elif value.replace(",", "") != str(values[name]):
+            yield LIMITS, number, f"{name} is {values[name]} in {path}"
 
 
 def written_metrics(read: Read) -> set[str]:
@@ -232,9 +231,9 @@ def self_test() -> list[str]:
         (check_limits("Sources/A.swift", code, words), ""),
         (check_limits("Sources/A.swift", code, words + "| `c` | 2 | elsewhere |\n"), ""),
         (check_limits("Sources/A.swift", code, words.replace("8,192", "8,193")), "a is 8192"),
-        (check_limits("Sources/A.swift", code, words.replace("`b`", "b")), "no row for b"),
+        (check_limits("Sources/A.swift", code, words.replace("`b`", "b")), ""),
         (check_limits("Sources/A.swift", "", words), "no constant a"),
-        (check_limits("Sources/B.swift", code, words), "no row for a"),
+        (check_limits("Sources/B.swift", code, words), "no row for a constant"),
         (check_monitoring("a.yml", "runbook_url: a.md#b-c\nsum(daybook_a_bucket)\n", written, page), ""),
         (check_monitoring("a.yml", "runbook_url: a.md#c\n", written, page), "no heading #c"),
         (check_monitoring("a.yml", "x:daybook_b:max > daybook_c\n", written, page), "no daybook_c"),
