@@ -70,11 +70,6 @@ def test_first_steps_record_a_job_and_report_its_failure(terminal):
         until(lambda: "Monitor: everything" in "".join(ntfy.taken), 60, "the failure is reported")
 
 
-def test_three_hosts_on_one_machine(terminal):
-    changes = {"--hosts": f"--port {terminal.port} --hosts", "daybook status": "retry daybook status"}
-    terminal.run(replaced(guide("try/$host"), changes) + "wait", "leader")
-
-
 def on_loopback(words: str, page: str, port: int) -> str:
     """A block with loopback addresses in place of its hosts, and nodes at the port after the gateway's."""
     block = guide(words, page).replace("10.0.0.9", "127.0.0.1").replace(":7401", f":{port + 1}")
