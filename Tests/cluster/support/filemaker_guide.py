@@ -9,8 +9,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
-# Daybook's table, its own scripts, and the guide's examples that call them.
-PAGES = ("reference/filemaker-scripts.md", "reference/filemaker-scripts.txt", "guides/filemaker.md")
+# Daybook's table, its own scripts, and the examples that call them.
+PAGES = (
+    "reference/filemaker-scripts.md",
+    "reference/filemaker-scripts.txt",
+    "guides/filemaker.md",
+    "reference/older-releases.md",
+)
 MANUAL = "".join((DOCS / page).read_text("utf-8") for page in PAGES)
 STRING = r'"(?:\\.|[^"\\])*"'
 
