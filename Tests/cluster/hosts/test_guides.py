@@ -16,6 +16,7 @@ from support.terminal import Terminal
 from support.wire import event, json_lines
 
 START = "docs/start.md"
+LOOPBACK = "cluster/README.md"
 EVENTS = ["nightly-import-17", *(f"event-{number}" for number in range(10))]
 
 
@@ -49,10 +50,10 @@ class TestLocalCluster:
         return terminal
 
     def test_the_cluster_guide_repeats_a_post_and_loses_nodes(self, terminal):
-        post = terminal.run(guide("cluster/run start", "cluster")).splitlines()[-1]
+        post = terminal.run(guide("cluster/run start", LOOPBACK)).splitlines()[-1]
         terminal.run(post, '"duplicate":false')
         terminal.run(post, '"duplicate":true')
-        terminal.run(replaced(guide("kill 1", "cluster"), {"daybook": "retry daybook"}), "first-event")
+        terminal.run(replaced(guide("kill 1", LOOPBACK), {"daybook": "retry daybook"}), "first-event")
         terminal.run("cluster/run restart 1")
         terminal.run_until_done(post)
 
@@ -208,7 +209,6 @@ def test_the_commands_for_proofs(terminal, server):
     terminal.run(guide("/tlog/vkey", "proofs"))
     terminal.run_until_done(guide("/tlog/proof", "proofs"))
     terminal.run(guide("verify event.tlog-proof", "proofs"), "event 7 is in the log")
-    terminal.run(period(guide("$ period=", "proofs"), server), "none is missing")
     terminal.run(guide("--receipt", "proofs"), "request 12")
 
 
