@@ -1,6 +1,6 @@
 import Bytes
 
-/// What a frame carries. The numbers are the wire's; docs/reference/peer-protocol.md lists them.
+/// What a frame carries. The numbers are the wire's; docs/internals/peer-protocol.md lists them.
 package enum FrameKind: UInt8, Sendable {
     // Handshake.
     case hello = 1

@@ -1,6 +1,7 @@
 // The one place with the versions by which releases tell each other apart, and what each brought
 // (docs/reference/versions.md). The next change of a frame or a rule is a case more here, and a
-// comparison with it where the frame is written and read, or the entry applied. Tests walk all cases.
+// comparison with it where the frame is written and read, or the entry applied (docs/CONTRIBUTING.md).
+// Tests walk all cases.
 
 /// What processes say to each other. A connection speaks the highest version that both ends know, so a
 /// frame has what a version brought only where that is spoken.

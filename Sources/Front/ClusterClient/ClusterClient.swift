@@ -12,7 +12,7 @@ package import Records
 // - a batch that may have been appended never fails with the outcome `none`
 
 /// The gateway's side of the cluster: finds the leader, follows changes, sends again what was not
-/// answered. Repeating is safe: the leader knows equal content (docs/reference/peer-protocol.md, Submit).
+/// answered. Repeating is safe: the leader knows equal content (docs/internals/peer-protocol.md, Submit).
 package struct ClusterClient {
     /// What must be sent, and to whom.
     package struct Frames: Sendable {

@@ -1,6 +1,6 @@
 package import Bytes
 
-// The wire form of an expression: its nodes in prefix order (docs/reference/peer-protocol.md).
+// The wire form of an expression: its nodes in prefix order (docs/internals/peer-protocol.md).
 
 private enum NodeTag: UInt8 {
     case all = 1
