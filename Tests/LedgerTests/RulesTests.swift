@@ -55,6 +55,28 @@ struct RulesTests {
         #expect(ledger.rules == raised)
     }
 
+    @Test(arguments: LogRules.allCases.filter { $0 >= .v3 })
+    func `a salvaged login saves remember_me only if the applied one did`(rules: LogRules) throws {
+        var (applied, log) = try TestLog.begin(rules: rules)
+        var (salvaged, _) = try TestLog.begin(rules: rules)
+        let changes: [DirectoryChange] = [
+            .createUser(DirectoryTests.user(10, "ann@example.com")),
+            .createSession(DirectoryTests.session(110, of: 10, remembers: true)),
+        ]
+        for (number, change) in changes.enumerated() {
+            let command = DirectoryCommand(
+                request: Identifier(high: 0, low: UInt64(number + 1)),
+                author: DirectoryTests.administrator, change: .directory(change))
+            let entry = log.directory(command)
+            try applied.apply(entry)
+            let fits = salvaged.salvage(command, at: entry.header)
+            #expect(fits)
+        }
+        for ledger in [applied, salvaged] {
+            #expect(ledger.directory.user(UserID(10))?.remembersMe == (rules >= .v7))
+        }
+    }
+
     @Test func `rules of a later release stop the node, wherever they stand`() throws {
         let later = LogRules.newest.rawValue + 1
         var (ledger, log) = try TestLog.begin()

@@ -35,9 +35,10 @@ extension Ledger {
         case .compact(let order): raiseExpiryBound(for: order, at: header.timestamp)
         case .erase, .eraseRecords, .eraseBatch: return false
         default:
-            // The entry that raised the rules may be lost.
+            // The entry that raised the rules may be lost, and rules 6 admit every command. Later
+            // rules are not assumed: they would let an older login lengthen sessions.
             let known = rules
-            rules = RulesInForce(.newest)
+            rules = RulesInForce(max(known.version, .v6))
             defer { rules = known }
             do { try apply(command, at: header, offset: 0) } catch { return false }
         }
