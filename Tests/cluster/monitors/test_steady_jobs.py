@@ -11,7 +11,7 @@ import pytest
 from support.harness import until
 from support.monitored_runs import create_monitor, incidents, run
 from support.releases import BY_VERSION, program
-from support.smtp_alerts import make_certificate, owed
+from support.smtp_alerts import alert, alerting, make_certificate, owed
 from support.smtp_mock import mock_server
 
 HOUR, DAY = 3_600, 86_400
@@ -96,6 +96,22 @@ def test_a_lone_refused_mail_is_one_finding_from_its_first_failure(start_cluster
     server.append([run("nightly", "alpha")])
     until(lambda: problems(server, "message-refused"), 60, "the refusal is reported")
     assert problems(server, "target-failing") == problems(server, "mail-failing") == []
+
+
+def test_a_mailbox_that_is_found_closed_after_the_text_is_a_failing_address(start_cluster, smtp):
+    smtp.screen = lambda content: "550 5.1.1 no such user" if b"alpha" in content else None
+    server = start_cluster(serve=True, flags=smtp.flags)
+    create_monitor(server, "nightly", GONE, **SENDER)
+    server.append([run("nightly", "alpha")])
+    assert GONE in until(lambda: problems(server, "target-failing"), 60, "the address is reported")[0]
+
+
+def test_an_alert_rules_refused_mail_is_not_called_a_message_about_a_job(start_cluster, smtp):
+    smtp.screen = lambda _: "550 5.7.1 spam"
+    with alerting(start_cluster, *smtp.flags, recipients=[OPS]) as server:
+        alert(server, "refused")
+        assert OPS in until(lambda: problems(server, "target-failing"), 60, "the address is reported")[0]
+        assert problems(server, "message-refused") == []
 
 
 def test_no_fourth_mail_is_sent_at_once(start_cluster, smtp):

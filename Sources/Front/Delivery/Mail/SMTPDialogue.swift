@@ -221,8 +221,10 @@ package struct SMTPDialogue: Sendable {
 
     /// Whether a stored reason is that of a `refusal` of the message itself.
     static func isAboutMessage(_ reason: String) -> Bool {
-        reason.hasSuffix(" to \(Step.message.rawValue))")
+        reason.hasSuffix(" to \(Step.message.rawValue))") && !reason.contains(unknownRecipient)
     }
+
+    private static let unknownRecipient: String = "does not know the recipient"
 
     /// A refusal in plain words.
     private func meaning(of reply: SMTPReply) -> String {
@@ -235,7 +237,7 @@ package struct SMTPDialogue: Sendable {
         case _ where reply.code == 530:
             return isEncrypted ? "requires a login" : "requires TLS or a login"
         case .sender: return "refused the sender's address"
-        case _ where reply.reportsUnknownRecipient: return "does not know the recipient"
+        case _ where reply.reportsUnknownRecipient: return Self.unknownRecipient
         // Many servers check the sender only now.
         case .recipient: return "refused mail from this sender to this recipient"
         case .data, .message: return "refused the message"

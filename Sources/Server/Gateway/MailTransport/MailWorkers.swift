@@ -149,8 +149,9 @@ final class MailWorkers: BackgroundWork {
         if mail.order.findings != nil, result.failure == nil {
             isTarget =
                 directory?.mail.owed.contains {
-                    guard case .alert = $0.order.subject else { return false }
-                    return $0.attempts > 0 && $0.order.recipient == mail.order.recipient
+                    let isAlert = if case .alert = $0.order.subject { true } else { false }
+                    return (isAlert || $0.notice != nil && !$0.isSetAside) && $0.attempts > 0
+                        && $0.order.recipient == mail.order.recipient
                 } != true
         }
         for outcome in MailFailure.outcomes(

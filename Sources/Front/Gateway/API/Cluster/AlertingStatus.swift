@@ -21,9 +21,8 @@ package enum AlertingStatus {
             view.failingTargets.append(.init(outcome.name, error: outcome.error ?? ""))
         }
         view.failingTargets.sort { $0.name < $1.name }
-        // A server that refuses only after reading a mail has nothing against its address.
         let addresses = failures.isEmpty ? [] : failingAddresses(directory)
-        view.failingAddresses = addresses.filter { !MailFailure.concernsContent($0.error) }
+        view.failingAddresses = addresses.filter { !isRefusingNotice($0, directory.mail) }
         var named = Set((view.failingTargets + view.failingAddresses).map(\.name))
         view.refusingTargets = (refusingTargets(directory.mail) + addresses).filter {
             named.insert($0.name).inserted
@@ -38,6 +37,15 @@ package enum AlertingStatus {
                 MailFailure.concernsAddress($0) ? .init(address, error: $0) : nil
             }
         }
+    }
+
+    /// Whether the server has read and refused a waiting message about incidents, which says nothing
+    /// against the address.
+    private static func isRefusingNotice(_ address: AlertingView.FailingTarget, _ book: MailBook)
+        -> Bool
+    {
+        MailFailure.concernsContent(address.error)
+            && book.owed.contains { $0.notice != nil && $0.order.recipient == address.name }
     }
 
     private static func refusingTargets(_ book: MailBook) -> [AlertingView.FailingTarget] {
