@@ -57,7 +57,7 @@ struct LooseSchedule: Sendable {
     init?(lastResortFor runs: ArraySlice<CountedRun>, zone: ZoneRules) {
         let starts = runs.map(\.startedAt.seconds).filter(TimeBuckets.keys.contains)
         var gaps = starts.gaps
-        // Attempts within an hour count as one run.
+        // Attempts in the same clock hour count as one run.
         let runCount = starts.count - starts.map { $0 / Seconds.hour }.gaps.count { $0 == 0 }
         let isNew = runCount < 4 || gaps.reduce(0, +) < Self.leastSpan
         guard !isNew || Self.showScheduler(gaps) else { return nil }
