@@ -62,7 +62,7 @@ def new_installation(site):
 
 
 def upgrade_with_a_timer(site):
-    site.follow_readme(site.packages.released_deb("0.4.0"))
+    site.install_release("0.4.0")
     assert site.host.run("daybook version").startswith("daybook 0.4.0")
     # The guide of 0.4.0, with a directory of the administrator's choice.
     directory, settings = "/srv/daybook", "cat /etc/daybook/backup-token /etc/daybook/backup.conf"
@@ -91,7 +91,7 @@ def upgrade_with_a_timer(site):
 
 
 def upgrade_without_a_timer(site):
-    site.follow_readme(site.packages.released_deb("0.4.0"))
+    site.install_release("0.4.0")
     site.host.install(site.packages.deb)
     site.until_ready()
     site.daybook("upgrade finish")

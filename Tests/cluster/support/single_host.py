@@ -71,16 +71,19 @@ class SingleHost:
     def until_ready(self) -> None:
         self.host.until_done(f"daybook token list {ADMINISTRATOR}")
 
-    def follow_readme(self, package: Path) -> None:
-        self.host.install(package)
-        self.start()
+    def install_release(self, version: str) -> None:
+        """Today's README does not fit an older release, whose `status` needs a token."""
+        self.host.install(self.packages.released_deb(version))
+        self.host.run("systemctl enable --now daybook-serve")
+        self.until_ready()
 
     def start(self) -> None:
         self.host.run(replaced(guide("daybook-serve", "README.md"), {"tools/package --install": ":"}))
 
     def install(self) -> None:
         """Follows the README, and waits for the backup that comes by itself."""
-        self.follow_readme(self.packages.deb)
+        self.host.install(self.packages.deb)
+        self.start()
         self.until_backed_up()
 
     def go_live(self) -> Client:
