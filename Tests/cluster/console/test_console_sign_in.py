@@ -5,11 +5,13 @@ import re
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
 import pytest
+from playwright.sync_api import TimeoutError as PlaywrightTimeout
 from playwright.sync_api import expect
 from support import ports
 from support.console_histories import MARKUP
 from support.console_visit import PASSWORD, Visit, press, row_with
 from support.glewlwyd import CLIENT_ID, CLIENT_SECRET, USER_PASSWORD, glewlwyd
+from support.harness import until
 from support.nginx import nginx
 from support.wire import event
 
@@ -58,9 +60,22 @@ def opened(browsing, address, token=""):
 
 
 def enter_password(page, name):
-    page.get_by_placeholder("Your username").fill(name)
-    page.get_by_placeholder("Your password").fill(USER_PASSWORD)
-    press(page, "OK")
+    """The provider's late responses can reset its form, so this repeats until it has taken the login."""
+    username, password = page.get_by_placeholder("Your username"), page.get_by_placeholder("Your password")
+    username.wait_for()
+
+    def is_taken():
+        page.wait_for_load_state("networkidle")
+        with contextlib.suppress(PlaywrightTimeout):
+            if username.is_visible():
+                username.fill(name, timeout=5_000)
+                password.fill(USER_PASSWORD, timeout=5_000)
+                page.get_by_role("button", name="OK", exact=True).click(timeout=5_000)
+            page.get_by_role("button", name="Continue").wait_for(timeout=15_000)
+            return True
+        return False
+
+    until(is_taken, 90, "the provider takes the password")
 
 
 def go_on(page):
