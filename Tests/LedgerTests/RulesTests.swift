@@ -77,6 +77,12 @@ struct RulesTests {
         }
     }
 
+    @Test func `a log that has lost its genesis is salvaged under rules 6`() {
+        var ledger = Ledger(seed: RevisionKey.Seed(1))
+        ledger.beginWithoutGenesis(origin: Identifier(high: 1, low: 2))
+        #expect(ledger.rules.version == .v6)
+    }
+
     @Test func `rules of a later release stop the node, wherever they stand`() throws {
         let later = LogRules.newest.rawValue + 1
         var (ledger, log) = try TestLog.begin()

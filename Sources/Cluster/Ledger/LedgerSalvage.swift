@@ -25,7 +25,10 @@ extension Ledger {
             id: TokenID(0), kind: .administrator, application: "", name: "", permissions: [],
             secretDigest: Self.lostSecretDigest, createdAt: Timestamp(microseconds: 0))
         let members = [Member(id: NodeID(1), address: "")]
-        begin(Genesis(clusterID: origin, members: members, administrator: founder), origin: origin)
+        // Rules 6, for the reason that `salvage` gives.
+        let genesis = Genesis(
+            clusterID: origin, members: members, administrator: founder, rules: .v6)
+        begin(genesis, origin: origin)
         directory.beginWithOwners()
     }
 
