@@ -45,7 +45,7 @@ package enum AlertingStatus {
         -> Bool
     {
         MailFailure.concernsContent(address.error)
-            && book.owed.contains { $0.notice != nil && $0.order.recipient == address.name }
+            && book.owed.contains { $0.order.isOfIncidents && $0.order.recipient == address.name }
     }
 
     private static func refusingTargets(_ book: MailBook) -> [AlertingView.FailingTarget] {
