@@ -89,6 +89,16 @@ import Testing
         return book
     }
 
+    @Test func `a failed notice is retried until it is set aside`() {
+        var book = Self.book(to: "a@b.c")
+        book.keepsNotices = true
+        #expect(book.isRetrying(to: "a@b.c"))
+        #expect(!book.isRetrying(to: "d@e.f"))
+        _ = book.apply(.reports([.refused(1, attempt: 2, reason: "spam")]), at: Samples.start)
+        #expect(book.owed(1)?.isSetAside == true)
+        #expect(!book.isRetrying(to: "a@b.c"))
+    }
+
     @Test func `a mail waits for earlier mail to its recipient, and for no other`() {
         var book: MailBook = Self.book(to: "a@b.c")
         book.owe(Samples.order([Self.closed], to: "d@e.f"), at: Samples.start)

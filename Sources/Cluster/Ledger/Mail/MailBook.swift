@@ -98,6 +98,14 @@ package struct MailBook: Equatable, Sendable {
         owedCounts.mailBySequence[sequence] != nil
     }
 
+    /// Whether an alert or a monitor's notice to `recipient` has failed, and will be sent again.
+    package func isRetrying(to recipient: String) -> Bool {
+        owed.contains {
+            $0.order.recipient == recipient && $0.attempts > 0 && !$0.isSetAside
+                && ($0.eventID != nil || $0.notice != nil)
+        }
+    }
+
     private func offset(ofOwed id: UInt64) -> Int? {
         var (low, high): (Int, Int) = (0, owed.count)
         while low < high {

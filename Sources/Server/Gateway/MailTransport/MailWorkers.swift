@@ -145,14 +145,9 @@ final class MailWorkers: BackgroundWork {
     private func record(_ result: MailThreads.Result, _ loop: GatewayServer) {
         let (mail, directory) = (result.attempt.mail, loop.core.state.directory)
         var isTarget = if case .welcome = mail.order.subject { false } else { true }
-        // The mail that tells an address of its failing alert must not end that finding.
+        // The mail that tells an address of a failing alert or notice must not end that finding.
         if mail.order.findings != nil, result.failure == nil {
-            isTarget =
-                directory?.mail.owed.contains {
-                    let isAlert = if case .alert = $0.order.subject { true } else { false }
-                    return (isAlert || $0.notice != nil && !$0.isSetAside) && $0.attempts > 0
-                        && $0.order.recipient == mail.order.recipient
-                } != true
+            isTarget = directory?.mail.isRetrying(to: mail.order.recipient) != true
         }
         for outcome in MailFailure.outcomes(
             of: result.failure, to: isTarget ? mail.order.recipient : nil)
