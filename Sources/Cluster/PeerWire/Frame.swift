@@ -1,6 +1,6 @@
 import Bytes
 
-/// What a frame carries. The numbers are the wire's; docs/internals/peer-protocol.md lists them.
+/// The type of a frame. docs/internals/peer-protocol.md lists the numbers used on the wire.
 package enum FrameKind: UInt8, Sendable {
     // Handshake.
     case hello = 1

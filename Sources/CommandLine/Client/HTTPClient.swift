@@ -4,7 +4,7 @@ package import Linux
 
 /// Why there is no whole response.
 package enum HTTPFailure: Error, Equatable, CustomStringConvertible {
-    /// What is known of a failed connection, for callers that give advice.
+    /// The cause of a failed connection, for callers that give advice.
     package enum Cause: Equatable, Sendable {
         case tls(TLSSessionFailure.Kind)
         /// The peer closed or reset the connection.

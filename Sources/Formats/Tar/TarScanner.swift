@@ -4,7 +4,7 @@ package struct TarScanner<Failure: Error> {
     /// Appends at most `limit` bytes of the archive to `bytes`; false at the end of the input.
     package typealias Source = (_ bytes: inout [UInt8], _ limit: Int) throws(Failure) -> Bool
 
-    /// What stands in the place of a header.
+    /// A block at the position where a header is expected.
     package enum Block {
         case header(TarHeader)
         /// Two blocks of zeros end an archive.
