@@ -159,7 +159,7 @@ def ping_job(world: World) -> None:
     rid: str = world.random.choice(("", "?rid=1"))
     epoch = world.epoch()
     expected: list[tuple[str, int, str]] = []
-    # The revision of the open run. A second start is a retry, so there is one at most.
+    # The revisions of the open runs, oldest first. Every start opens a run; other pings go to the newest.
     running: list[int] = []
     exists = False
     for ending in world.random.choices(("start", "start", "log", "0", "7", "fail"), k=5):
@@ -168,7 +168,7 @@ def ping_job(world: World) -> None:
             expected.append(("ping/log", 1, "ok"))
         elif not (rid and exists and (ending == "start" or not running)):
             outcome: str = {"start": "running", "log": "running", "0": "ok"}.get(ending, "failed")
-            revision: int = running.pop() + 1 if running else 1
+            revision: int = running.pop() + 1 if running and ending != "start" else 1
             expected.append(("ping", revision, outcome))
             running += [revision] * (outcome == "running")
             exists = True
