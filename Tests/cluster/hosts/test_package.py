@@ -408,6 +408,21 @@ class TestInstallation:
         account_for(load.acknowledged, replay(port, administrator, "resource=all"))
         assert unit(machine, "daybook-serve")[2] == {"DAYBOOK_LISTEN": f"127.0.0.1:{port}"}
 
+    def test_the_command_line_replays_revisions_and_compacts_them(self, machine, service, port):
+        address = ("--to", f"http://127.0.0.1:{port}", "--token-file", "/var/lib/daybook/admin-token")
+        token = read_text(machine.path("/var/lib/daybook/admin-token")).strip()
+        for more in ({}, {"stop_time": "2026-11-24T03:12:00Z"}):
+            parameters = event("twice", token=token, application="planox2", **more)
+            assert post(port, CREATE, parameters).status == 200
+
+        def revisions():
+            lines = machine.run("daybook", "replay", "--from", "0", *address).splitlines()
+            return [json.loads(line)["revision"] for line in lines if '"twice"' in line]
+
+        assert revisions() == [1, 2]
+        machine.run("daybook", "compact", "--wait", *address)
+        assert revisions() == [2]
+
     def test_the_installed_package_delivers_an_event_by_https(self, machine, scratch):
         fresh_roots.check_delivery(Path(machine.root), scratch)
 
