@@ -97,7 +97,7 @@ private struct Post {
     @Test func `mail is claimed, tried and reported, and the answer waits until then`() throws {
         var post = try Post()
         try post.owe()
-        let owed = MailScheduler.owed(for: UserID(1), in: post.directory.mail)
+        let owed = MailScheduler.undelivered(for: UserID(1), in: post.directory.mail)
         #expect(owed == [1])
         let answer = CommandReply.Outcome.done(.user(UserID(1)))
         post.desks[1].wait(
@@ -194,7 +194,7 @@ private struct Post {
         #expect(post.desks[0].settled.map(\.isLate) == [true])
         #expect(post.directory.mail.notifications.map(\.reason) == ["no"])
         // An answer that comes behind the failure, from the same read of the link, is late too.
-        let owed = MailScheduler.owed(for: UserID(1), in: post.directory.mail)
+        let owed = MailScheduler.undelivered(for: UserID(1), in: post.directory.mail)
         post.desks[0].wait(
             for: owed, .command(.none), exchange: ExchangeID(2), item: 0, now: post.now)
         try post.turn([0])
@@ -205,6 +205,27 @@ private struct Post {
         post.pass(seconds: 0.2)
         try post.turn([0, 1])
         #expect(post.attempts.map(\.desk) == [0])
+    }
+
+    @Test func `a response that arrives after its mail was given up is late`() throws {
+        var post = try Post()
+        try post.owe()
+        let alerts = try [(7, "d@e.f"), (8, "slack:ops")].map {
+            try ChatSchedulerTests.alert($0, to: $1).order
+        }
+        try post.make(.owe(alerts))
+        try post.make(.reports((1...3).map { .refused($0, attempt: 1, reason: "no") }))
+        let book = post.directory.mail
+        #expect(book.owed.isEmpty)
+        #expect(book.newestGivenUp == Sequence(8))
+        #expect(MailScheduler.undelivered(for: UserID(1), in: book) == [1])
+        #expect(MailScheduler.undelivered(for: UserID(2), in: book).isEmpty)
+        #expect(MailScheduler.undelivered(for: Sequence(7), in: book) == [2])
+        #expect(MailScheduler.undelivered(for: Sequence(8), in: book).isEmpty)
+        post.desks[0].wait(
+            for: [2], .command(.none), exchange: ExchangeID(1), item: 0, now: post.now)
+        try post.turn([0])
+        #expect(post.desks[0].settled.map(\.isLate) == [true])
     }
 
     @Test func `a slow Mandrill gets its time, while the answer goes out as late`() throws {

@@ -59,7 +59,7 @@ extension GatewayServer {
             if let version = core.state.directory?.version { loops.answered(by: version) }
             if case .done(.session(let id)) = outcome { core.noteUse(of: id, at: Self.wall) }
             if features.mail.holds(outcome, command, for: connection, core.state, now: now) {
-                return
+                return features.schedule.wake()
             }
             if let next = command.then, case .done = outcome {
                 core.readAudit.noteRecorded(command, now: now)
@@ -128,10 +128,10 @@ extension GatewayServer {
                 metrics.appended(after: now.nanoseconds(since: connection.admittedAt))
                 SettingWarnings.note(receipt, of: event, in: &core)
             }
-            if core.state.owesMail,
+            if core.state.mayHaveUndeliveredMail(about: receipt.sequence),
                 features.mail.holds(receipt, item: item, for: connection, core.state, now: now)
             {
-                return
+                return features.schedule.wake()
             }
         }
         switch connection.exchange {

@@ -8,12 +8,14 @@ import itertools
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from datetime import datetime, timedelta
 
 import pytest
 from support.cluster import GATEWAY
 from support.harness import until
 from support.mandrill import PATH, Mandrill
+from support.outages import paused
 from support.ports import allocate
 from support.smtp_alerts import make_certificate, notifications, owed
 from support.smtp_mock import server_context
@@ -352,6 +354,20 @@ class TestGateways:
             len(mandrill.taken(f"pair-{name}-{number}")) for name in (FIRST, SECOND) for number in range(15)
         ]
         assert counts == [1] * 30
+
+    @pytest.mark.long_only
+    def test_mail_that_was_given_up_before_the_receipt_was_read_is_reported(self, place, cluster, mandrill):
+        mandrill.mode = "rejected"
+        with ThreadPoolExecutor() as pool, ExitStack() as nodes:
+            nodes.enter_context(paused(cluster, 1, 2, 3))
+            response = pool.submit(cluster.post, "overtaken-1", notes=["error"])
+            # The gateway needs a moment to send the event to the leader.
+            time.sleep(0.1)
+            with paused(cluster, GATEWAY):
+                nodes.close()
+                until(lambda: notifications(cluster, FIRST, state="given-up"), TAKEOVER, "mail is given up")
+        mandrill.mode = "sent"
+        was_late(response.result())
 
     def test_a_gateway_that_is_stopped_hands_the_lease_on(self, place, cluster, mandrill):
         gateway = place.deliverer()

@@ -92,19 +92,24 @@ package struct MailScheduler: Sendable {
 
     // MARK: Waiting
 
-    /// The mail that a new event owes; what was tried already, while its receipt was on the way, too.
-    package static func owed(for sequence: Sequence, in book: MailBook?) -> [UInt64] {
-        guard let book, book.owesMail(about: sequence) else { return [] }
-        return book.owed.filter { mail in
+    /// A new event's mail that was not handed over. Another gateway may have tried it, or given it
+    /// up, while the receipt was on its way.
+    package static func undelivered(for sequence: Sequence, in book: MailBook?) -> [UInt64] {
+        guard let book else { return [] }
+        let givenUp = book.givenUp { $0.sequence == sequence }
+        guard book.owesMail(about: sequence) else { return givenUp }
+        let owed = book.owed.filter { mail in
             guard case .alert(let event) = mail.order.subject else { return false }
             return event.sequence == sequence && mail.order.target == nil
-        }.map(\.id)
+        }
+        return givenUp + owed.map(\.id)
     }
 
-    /// The welcome of a user who has registered, be it tried already, as above.
-    package static func owed(for user: UserID, in book: MailBook?) -> [UInt64] {
+    /// The same for the welcome of a user who has registered.
+    package static func undelivered(for user: UserID, in book: MailBook?) -> [UInt64] {
         guard let book else { return [] }
-        return book.owed.filter { $0.order.subject == .welcome(user) }.map(\.id)
+        let owed = book.owed.filter { $0.order.subject == .welcome(user) }
+        return book.givenUp { $0.user == user } + owed.map(\.id)
     }
 
     /// Holds an answer back until its mail is handed over, or is late.

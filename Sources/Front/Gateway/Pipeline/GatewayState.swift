@@ -29,6 +29,7 @@ package struct GatewayState {
                 ?? false
             recordsReads = directory?.recordsReads ?? false
             owesMail = directory?.mail.owed.isEmpty == false
+            newestGivenUp = directory?.mail.newestGivenUp
         }
     }
     /// Changes with `directory`. What is cached from it is valid for one generation.
@@ -41,6 +42,7 @@ package struct GatewayState {
     private(set) var recordsReads: Bool = false
     /// Whether any mail or chat message waits to be sent.
     package private(set) var owesMail: Bool = false
+    private var newestGivenUp: Sequence?
 
     /// A node sent a directory that cannot be read, and none has sent a good one.
     package var isDirectoryUnreadable: Bool = false
@@ -55,6 +57,11 @@ package struct GatewayState {
     package var hostSecrets: HostSecrets?
     /// The encrypted `HostReport`; empty unless `daybook serve` runs as a member.
     package var hostReport: [UInt8] = []
+
+    /// False if all mail about this event was handed over, or none was owed.
+    package func mayHaveUndeliveredMail(about sequence: Sequence) -> Bool {
+        owesMail || newestGivenUp.map { sequence <= $0 } ?? false
+    }
 
     /// Whether the log's rules give events owners. Before that, whoever may read sees everything.
     var knowsOwners: Bool { directory?.knowsOwners ?? false }

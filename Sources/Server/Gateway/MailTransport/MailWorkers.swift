@@ -170,10 +170,10 @@ final class MailWorkers: BackgroundWork {
         now: Instant
     ) -> Bool {
         guard receipt.verdict == .appended else { return false }
-        let owed = MailScheduler.owed(for: receipt.sequence, in: state.directory?.mail)
-        guard !owed.isEmpty else { return false }
+        let mails = MailScheduler.undelivered(for: receipt.sequence, in: state.directory?.mail)
+        guard !mails.isEmpty else { return false }
         desk.wait(
-            for: owed, .receipt(receipt), exchange: connection.exchangeID, item: item, now: now)
+            for: mails, .receipt(receipt), exchange: connection.exchangeID, item: item, now: now)
         return true
     }
 
@@ -183,9 +183,9 @@ final class MailWorkers: BackgroundWork {
         for connection: ClientConnection, _ state: GatewayState, now: Instant
     ) -> Bool {
         guard command.owesMail, case .done(.user(let user)) = outcome else { return false }
-        let owed = MailScheduler.owed(for: user, in: state.directory?.mail)
-        guard !owed.isEmpty else { return false }
-        desk.wait(for: owed, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)
+        let mails = MailScheduler.undelivered(for: user, in: state.directory?.mail)
+        guard !mails.isEmpty else { return false }
+        desk.wait(for: mails, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)
         return true
     }
 }
