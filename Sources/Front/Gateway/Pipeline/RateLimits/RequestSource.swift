@@ -16,7 +16,7 @@ package struct RequestSource: Equatable, Sendable {
     package static let local = RequestSource(
         address: ClientAddress(high: 0, low: 0xFFFF << 32 | 127 << 24 | 1), isForwarded: false)
 
-    /// Whether no limit applies: a process of this machine that is no proxy for others.
+    /// Whether this is a local process that is no proxy. Only its failed logins are limited.
     package var isExempt: Bool { address.isLoopback && !isForwarded }
 
     /// The address that the last proxy which is not trusted had, or that of the client.
