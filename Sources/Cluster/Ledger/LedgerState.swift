@@ -25,7 +25,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
     case fifthRules = 8
     /// The format of logs with rules 6.
     case sixthRules = 9
-    /// The format of logs with rules 7; open until the next release.
+    /// The format of logs with rules 7.
     case seventhRules = 10
 
     package static let current = StateFormat.seventhRules

@@ -19,7 +19,7 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     case v7 = 7
     /// Release 0.5.0 (docs/reference/versions.md).
     case v8 = 8
-    /// Open until the next release.
+    /// Release 0.6.0.
     case v9 = 9
 
     package static let newest = allCases[allCases.count - 1]
@@ -51,7 +51,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v5 = 5
     /// Release 0.5.0.
     case v6 = 6
-    /// Open until the next release.
+    /// Release 0.6.0.
     case v7 = 7
 
     package static let newest = allCases[allCases.count - 1]
