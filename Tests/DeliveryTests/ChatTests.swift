@@ -282,7 +282,7 @@ import Testing
 
     @Test func `no post waits for a chat target, and mail leaves its alerts alone`() throws {
         let world = try World(files: [], alerts: ["slack:ops"])
-        #expect(MailScheduler.undelivered(for: Sequence(1), in: world.book).isEmpty)
+        #expect(MailScheduler.undelivered(for: Sequence(1), since: .absent, in: world.book).isEmpty)
         var mail = MailScheduler(
             gateway: Identifier(high: 1, low: 1), delivers: true)
         mail.advance(world.book, now: world.moment.now, wall: world.moment.wall)

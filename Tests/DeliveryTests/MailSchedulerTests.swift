@@ -97,7 +97,8 @@ private struct Post {
     @Test func `mail is claimed, tried and reported, and the answer waits until then`() throws {
         var post = try Post()
         try post.owe()
-        let owed = MailScheduler.undelivered(for: UserID(1), in: post.directory.mail)
+        let owed = MailScheduler.undelivered(
+            for: UserID(1), since: post.wall, in: post.directory.mail)
         #expect(owed == [1])
         let answer = CommandReply.Outcome.done(.user(UserID(1)))
         post.desks[1].wait(
@@ -194,7 +195,8 @@ private struct Post {
         #expect(post.desks[0].settled.map(\.isLate) == [true])
         #expect(post.directory.mail.notifications.map(\.reason) == ["no"])
         // An answer that comes behind the failure, from the same read of the link, is late too.
-        let owed = MailScheduler.undelivered(for: UserID(1), in: post.directory.mail)
+        let owed = MailScheduler.undelivered(
+            for: UserID(1), since: post.wall, in: post.directory.mail)
         post.desks[0].wait(
             for: owed, .command(.none), exchange: ExchangeID(2), item: 0, now: post.now)
         try post.turn([0])
@@ -217,15 +219,17 @@ private struct Post {
         try post.make(.reports((1...3).map { .refused($0, attempt: 1, reason: "no") }))
         let book = post.directory.mail
         #expect(book.owed.isEmpty)
-        #expect(book.newestGivenUp == Sequence(8))
-        #expect(MailScheduler.undelivered(for: UserID(1), in: book) == [1])
-        #expect(MailScheduler.undelivered(for: UserID(2), in: book).isEmpty)
-        #expect(MailScheduler.undelivered(for: Sequence(7), in: book) == [2])
-        #expect(MailScheduler.undelivered(for: Sequence(8), in: book).isEmpty)
+        #expect(MailScheduler.undelivered(for: UserID(1), since: post.wall, in: book) == [1])
+        #expect(MailScheduler.undelivered(for: UserID(2), since: post.wall, in: book).isEmpty)
+        #expect(MailScheduler.undelivered(for: Sequence(7), since: post.wall, in: book) == [2])
+        #expect(MailScheduler.undelivered(for: Sequence(8), since: post.wall, in: book).isEmpty)
         post.desks[0].wait(
             for: [2], .command(.none), exchange: ExchangeID(1), item: 0, now: post.now)
         try post.turn([0])
         #expect(post.desks[0].settled.map(\.isLate) == [true])
+        // After a restore to an earlier point, another event gets this sequence.
+        post.pass(seconds: 1)
+        #expect(MailScheduler.undelivered(for: Sequence(7), since: post.wall, in: book).isEmpty)
     }
 
     @Test func `a slow Mandrill gets its time, while the answer goes out as late`() throws {

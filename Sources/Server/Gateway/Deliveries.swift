@@ -128,7 +128,7 @@ extension GatewayServer {
                 metrics.appended(after: now.nanoseconds(since: connection.admittedAt))
                 SettingWarnings.note(receipt, of: event, in: &core)
             }
-            if core.state.mayHaveUndeliveredMail(about: receipt.sequence),
+            if core.state.mayHaveUndeliveredMail(since: receipt.recordedAt),
                 features.mail.holds(receipt, item: item, for: connection, core.state, now: now)
             {
                 return features.schedule.wake()

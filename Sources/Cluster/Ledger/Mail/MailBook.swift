@@ -120,16 +120,11 @@ package struct MailBook: Equatable, Sendable {
         notifications.contains { $0.mail == mail && $0.state == .givenUp }
     }
 
-    /// The mail that was given up and whose notification matches. Chat messages do not count.
-    package func givenUp(where matches: (Notification) -> Bool) -> [UInt64] {
-        notifications.filter {
-            $0.state == .givenUp && matches($0) && ChatTarget($0.recipient) == nil
-        }.map(\.mail)
-    }
-
-    /// The newest event with an alert that was given up.
-    package var newestGivenUp: Sequence? {
-        notifications.lazy.filter { $0.state == .givenUp }.compactMap(\.sequence).max()
+    /// The notifications of mail that first failed at or after `time`, and was given up. Chat
+    /// messages do not count.
+    package func givenUp(since time: Timestamp) -> [Notification] {
+        notifications.reversed().prefix { $0.createdAt >= time }
+            .filter { $0.state == .givenUp && ChatTarget($0.recipient) == nil }
     }
 
     package func notification(_ id: UInt64) -> Notification? {

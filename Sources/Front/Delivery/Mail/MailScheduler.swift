@@ -93,10 +93,12 @@ package struct MailScheduler: Sendable {
     // MARK: Waiting
 
     /// A new event's mail that was not handed over. Another gateway may have tried it, or given it
-    /// up, while the receipt was on its way.
-    package static func undelivered(for sequence: Sequence, in book: MailBook?) -> [UInt64] {
+    /// up, while the receipt was on its way. `time` is the event's: a restore can reuse a sequence.
+    package static func undelivered(
+        for sequence: Sequence, since time: Timestamp, in book: MailBook?
+    ) -> [UInt64] {
         guard let book else { return [] }
-        let givenUp = book.givenUp { $0.sequence == sequence }
+        let givenUp = book.givenUp(since: time).filter { $0.sequence == sequence }.map(\.mail)
         guard book.owesMail(about: sequence) else { return givenUp }
         let owed = book.owed.filter { mail in
             guard case .alert(let event) = mail.order.subject else { return false }
@@ -106,10 +108,12 @@ package struct MailScheduler: Sendable {
     }
 
     /// The same for the welcome of a user who has registered.
-    package static func undelivered(for user: UserID, in book: MailBook?) -> [UInt64] {
+    package static func undelivered(
+        for user: UserID, since time: Timestamp, in book: MailBook?
+    ) -> [UInt64] {
         guard let book else { return [] }
         let owed = book.owed.filter { $0.order.subject == .welcome(user) }
-        return book.givenUp { $0.user == user } + owed.map(\.id)
+        return book.givenUp(since: time).filter { $0.user == user }.map(\.mail) + owed.map(\.id)
     }
 
     /// Holds an answer back until its mail is handed over, or is late.

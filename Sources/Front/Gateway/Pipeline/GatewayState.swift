@@ -29,7 +29,7 @@ package struct GatewayState {
                 ?? false
             recordsReads = directory?.recordsReads ?? false
             owesMail = directory?.mail.owed.isEmpty == false
-            newestGivenUp = directory?.mail.newestGivenUp
+            notifiedAt = directory?.mail.notifications.last?.createdAt
         }
     }
     /// Changes with `directory`. What is cached from it is valid for one generation.
@@ -42,7 +42,8 @@ package struct GatewayState {
     private(set) var recordsReads: Bool = false
     /// Whether any mail or chat message waits to be sent.
     package private(set) var owesMail: Bool = false
-    private var newestGivenUp: Sequence?
+    /// When the newest notification was made.
+    private(set) var notifiedAt: Timestamp?
 
     /// A node sent a directory that cannot be read, and none has sent a good one.
     package var isDirectoryUnreadable: Bool = false
@@ -58,9 +59,9 @@ package struct GatewayState {
     /// The encrypted `HostReport`; empty unless `daybook serve` runs as a member.
     package var hostReport: [UInt8] = []
 
-    /// False if all mail about this event was handed over, or none was owed.
-    package func mayHaveUndeliveredMail(about sequence: Sequence) -> Bool {
-        owesMail || newestGivenUp.map { sequence <= $0 } ?? false
+    /// False only if no mail is owed, and none has failed since `time`.
+    package func mayHaveUndeliveredMail(since time: Timestamp) -> Bool {
+        owesMail || notifiedAt.map { $0 >= time } ?? false
     }
 
     /// Whether the log's rules give events owners. Before that, whoever may read sees everything.

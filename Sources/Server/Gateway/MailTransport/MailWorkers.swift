@@ -170,7 +170,8 @@ final class MailWorkers: BackgroundWork {
         now: Instant
     ) -> Bool {
         guard receipt.verdict == .appended else { return false }
-        let mails = MailScheduler.undelivered(for: receipt.sequence, in: state.directory?.mail)
+        let mails = MailScheduler.undelivered(
+            for: receipt.sequence, since: receipt.recordedAt, in: state.directory?.mail)
         guard !mails.isEmpty else { return false }
         desk.wait(
             for: mails, .receipt(receipt), exchange: connection.exchangeID, item: item, now: now)
@@ -182,8 +183,11 @@ final class MailWorkers: BackgroundWork {
         _ outcome: CommandReply.Outcome, _ command: CommandPlan,
         for connection: ClientConnection, _ state: GatewayState, now: Instant
     ) -> Bool {
-        guard command.owesMail, case .done(.user(let user)) = outcome else { return false }
-        let mails = MailScheduler.undelivered(for: user, in: state.directory?.mail)
+        guard command.owesMail, case .done(.user(let id)) = outcome,
+            let user = state.directory?.user(id)
+        else { return false }
+        let mails = MailScheduler.undelivered(
+            for: id, since: user.updatedAt, in: state.directory?.mail)
         guard !mails.isEmpty else { return false }
         desk.wait(for: mails, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)
         return true
