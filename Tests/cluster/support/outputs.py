@@ -44,11 +44,11 @@ def count(store: Cluster, query: str) -> int:
     return len(store.run("search", "--limit", "0", "--query", query, "--json").rows)
 
 
-def history(store: Cluster) -> Json:
+def history(store: Cluster, sequence: int) -> Json:
     """The removal rows of a replay, and how many events a search finds as of an earlier sequence."""
     return {
         "removals": [row for row in store.run("replay", "--removals").rows if "removal" in row],
-        "as_of": len(store.run("search", "--limit", "0", "--as-of", "4000", "--json").rows),
+        "as_of": len(store.run("search", "--limit", "0", "--as-of", str(sequence), "--json").rows),
     }
 
 

@@ -33,6 +33,8 @@ LISTINGS = ("monitor list", "incidents", "hold list")
 QUERIES = ("outcome:failed", "outcome:running", "script:Pay* OR host:*2")
 # Lines of the sample that are posted before the compaction; the others are `more.ndjson`.
 COMPACTED_LINES = 1000
+# An event of `more.ndjson`, as of which `state.json` counts events.
+PAST_SEQUENCE = 1500
 # The hashes in `state.json` cover this many times 256 events.
 TILE_WIDTH = 4
 
@@ -124,7 +126,8 @@ def state(store: Cluster) -> Json:
         for kind, rows in outputs.positions(store).items()
     }
     return {
-        "history": outputs.history(store),
+        "history": outputs.history(store, PAST_SEQUENCE),
+        "history_sequence": PAST_SEQUENCE,
         "import": IMPORT_FLAGS,
         "listed": {command: outputs.listing(store, command) for command in LISTINGS},
         "counts": {query: outputs.count(store, query) for query in QUERIES},

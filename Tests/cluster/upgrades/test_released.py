@@ -19,6 +19,7 @@ from support.releases import BY_VERSION, RELEASES
 from support.removal_records import ACTION as REMOVAL_ACTION
 from support.stored_files import is_compressed, plain_bytes
 from support.stores import APPLICATION, EMAIL, RecordedStore, read_rows
+from support.tools import run_tool
 from support.wire import ask, sensitive
 
 STAGES = WRITTEN, FINISHED, RESTARTED = "as_written", "finished", "restarted"
@@ -136,6 +137,14 @@ def assert_unchanged(recorded, now):
 def test_every_recorded_store_belongs_to_a_release():
     recordings = [release.recording for release in RELEASES]
     assert sorted(recordings[0].parent.iterdir()) == sorted(recordings)
+
+
+@pytest.mark.long_only
+def test_this_build_can_be_recorded_as_a_release(tmp_path):
+    run_tool("tools/record-release", "--commit", "0000000", "--out", str(tmp_path))
+    names = {path.name for path in (tmp_path / "released" / "0000000").iterdir()}
+    assert names == {path.name for path in RELEASES[-1].recording.iterdir()}
+    assert len(list(tmp_path.glob("protocol-*/frames"))) == 1
 
 
 # Files
@@ -290,7 +299,9 @@ def test_a_ping_key_works_after_the_upgrade(unpacked):
 
 @each_store(since="0.5.0")
 def test_removal_rows_and_a_past_moment_are_as_they_were(store):
-    assert_unchanged(store.recorded_json("state.json")["history"], outputs.history(store))
+    state = store.recorded_json("state.json")
+    # The recording of 0.5.0 does not name its sequence.
+    assert_unchanged(state["history"], outputs.history(store, state.get("history_sequence", 4000)))
 
 
 @each_store(since="0.5.0")
