@@ -245,6 +245,10 @@ extension Simulation {
             return reopen(node, reason)
         }
         try check(turn, of: node)
+        for case .archive(let segment) in turn.maintenance
+        where process.hasYetToWrite(segment.state.seal) {
+            throw Violation("node \(node.id) archives a segment before its seal is written")
+        }
         try checkDelivery(by: process)
         let isBehind = turn.wantsTurn
         process.hastyTurns = isBehind || deadline > now ? 0 : process.hastyTurns + 1

@@ -56,6 +56,13 @@ final class SimulatedNode {
         func look<Seen>(_ look: (inout Replica) throws -> Seen) rethrows -> Seen {
             try look(&replica)
         }
+
+        /// Whether the log writer has not finished appending this entry.
+        func hasYetToWrite(_ index: LogIndex) -> Bool {
+            (writing + waiting).contains {
+                if case .append(_, let place) = $0 { place.header.index == index } else { false }
+            }
+        }
     }
 
     let place: Int
