@@ -1,6 +1,7 @@
 import Bytes
-import FileMakerLogs
 import Records
+
+@testable import FileMakerLogs
 
 // Also built into `tools/fuzz`, as its targets `logs` and `state`.
 
@@ -28,6 +29,8 @@ enum LogTrial {
             if first == UInt8(ascii: "R"), let stem = stems[second] {
                 isOrdered = isOrdered && files[stem + "-old.log"] == nil
                 files[stem + "-old.log"] = files.removeValue(forKey: stem + ".log")
+                // Files are told apart by their first times. No server fills one in a millisecond.
+                time += 1
             } else if let stem = stems[first] {
                 time += delays[Int(second) % delays.count]
                 let level: String = stem == "scriptEvent" ? "" : "Information\t"
@@ -76,10 +79,27 @@ enum LogTrial {
         let whole: [RunEvent] = read(folder, with: &fresh)
         guard folder.isOrdered else { return whole.count }
         for event in whole {
-            let other: String = resumed[event.uniqueID].map(text) ?? "missing"
-            precondition(other == text(event), "\(text(event)) is \(other) after resuming")
+            let expected: String = comparable(event, among: whole)
+            let other: String =
+                resumed[event.uniqueID].map { comparable($0, among: whole) } ?? "missing"
+            precondition(other == expected, "\(expected) is \(other) after resuming")
         }
         return whole.count
+    }
+
+    /// Only a whole read knows a schedule's script before its first run, and shares its due time with
+    /// earlier runs of that script. Monitors read the due time of the last run, so that must agree.
+    private static func comparable(_ event: RunEvent, among runs: [RunEvent]) -> String {
+        func script(of run: RunEvent) -> [String] {
+            [run.host, run.scriptName, run.fileName(options)]
+        }
+        let isLast: Bool = !runs.contains {
+            $0.run.start > event.run.start
+                && ($0.key == event.key || script(of: $0) == script(of: event))
+        }
+        var event: RunEvent = event
+        event.due = NextDue(time: isLast ? event.due.time : nil, disabledBy: event.due.disabledBy)
+        return text(event)
     }
 
     /// The state after `input`, without its checksum.
@@ -135,8 +155,9 @@ enum LogTrial {
     /// A gateway would take the event, and a merge with its own recording changes nothing.
     private static func check(_ event: RunEvent) {
         let json: [UInt8] = event.json(options)
-        for name in [event.host, event.scriptName, event.fileName(options)] {
-            precondition((1...Limits.shortStringBytes).contains(name.utf8.count), text(event))
+        precondition((1...Limits.shortStringBytes).contains(event.host.utf8.count), text(event))
+        for name in [event.scriptName, event.fileName(options)] {
+            precondition((1...Limits.longStringBytes).contains(name.utf8.count), text(event))
         }
         precondition(json.count <= Limits.notesBytes && !json.contains(0x0A), text(event))
         guard let stored = RunEvent(stored: json) else {

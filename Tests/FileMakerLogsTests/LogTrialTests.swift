@@ -32,6 +32,13 @@ struct LogTrialTests {
         #expect(runCount > 150)
     }
 
+    @Test func `names of the greatest length keep the invariants`() {
+        var random = RandomSource(seed: 1)
+        let name = String(repeating: "n", count: 1_024)
+        let line = "E0148\th\tSchedule \"\(name)\" running."
+        #expect(LogTrial.logs(Array(line.utf8), &random) == 1)
+    }
+
     @Test func `a forged state is refused or can be used`() {
         var random = RandomSource(seed: 1)
         let state: [UInt8] = LogTrial.state(after: Self.input)
