@@ -77,7 +77,11 @@ enum LogTrial {
         }
         var fresh = LogCollector()
         let whole: [RunEvent] = read(folder, with: &fresh)
-        guard folder.isOrdered else { return whole.count }
+        // A script that logs errors after a crash has kept it from starting has no one right reading.
+        let isContradictory: Bool = whole.contains {
+            $0.run.messageID == MessageID.engineCrashed && !$0.run.hasScript && $0.otherFile != nil
+        }
+        guard folder.isOrdered, !isContradictory else { return whole.count }
         for event in whole {
             let expected: String = comparable(event, among: whole)
             let other: String =
@@ -87,8 +91,8 @@ enum LogTrial {
         return whole.count
     }
 
-    /// Only a whole read knows a schedule's script before its first run, and shares its due time with
-    /// earlier runs of that script. Monitors read the due time of the last run, so that must agree.
+    /// Only a whole read shares a schedule's due time with runs before its first one, which also
+    /// changes their `due_changed_at`. Monitors read the last run's `next_due`, so that must agree.
     private static func comparable(_ event: RunEvent, among runs: [RunEvent]) -> String {
         func script(of run: RunEvent) -> [String] {
             [run.host, run.scriptName, run.fileName(options)]

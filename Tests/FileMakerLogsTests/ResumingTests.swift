@@ -101,6 +101,43 @@ extension Logs {
         #expect(recording.postCount == posts)
     }
 
+    @Test func `a script named in a later read applies to the lines before`() throws {
+        var logs = Logs()
+        logs.schedule(0, 126, "New", "scheduled for \(Logs.due(1_800))")
+        logs.start(60, "Hourly", script: "Import")
+        logs.complete(65, "Hourly", due: Logs.due(3_660))
+        logs.schedule(66, 126, "Backup", "scheduled for \(Logs.due(7_200))")
+        var recording = Recording(recentLimit: 1)
+        try recording.read(logs)
+        logs.schedule(70, 689, "New", "has started FileMaker script \"Import\"")
+        try recording.read(logs)
+        #expect(recording.newest == (try wholeRead(logs)))
+        #expect(recording.newest.map { $0["next_due"] } == [Logs.utc(1_800)])
+    }
+
+    @Test func `a crash of the engine ends a first run whose script is named later`() throws {
+        var logs = Logs()
+        logs.start(0, "Import")
+        logs.error(5, 760, "The script engine has terminated abnormally.")
+        logs.schedule(6, 126, "Backup", "scheduled for \(Logs.due(7_200))")
+        var recording = Recording(recentLimit: 1)
+        try recording.read(logs)
+        logs.schedule(70, 689, "Import", "has started FileMaker script \"Orders\"")
+        try recording.read(logs)
+        #expect(recording.newest.map { $0["ending"] } == ["lost"])
+    }
+
+    @Test func `the first run of an announced schedule causes no second read`() throws {
+        var logs = Logs()
+        logs.schedule(0, 126, "New", "scheduled for \(Logs.due(60))")
+        logs.schedule(1, 126, "Backup", "scheduled for \(Logs.due(7_200))")
+        var collector = LogCollector(recentLimit: 1)
+        _ = try collector.read(logs.files, options: CollectOptions()) { _ in }
+        logs.start(60, "New", script: "Import")
+        let report = try collector.read(logs.files, options: CollectOptions()) { _ in }
+        #expect(report.lines.lines == 2)
+    }
+
     @Test(arguments: seeds)
     func `fewer lines never replace a whole read`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)

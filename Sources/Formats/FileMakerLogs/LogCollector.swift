@@ -60,7 +60,7 @@ package struct LogCollector {
     }
 
     /// Gives schedules the names that only later lines show, so that all their runs are one script's.
-    /// Returns those that have retired runs under other names.
+    /// Returns those whose settled lines have to be applied again under these names.
     @discardableResult
     private mutating func learnNames(from later: RunAssembler) -> Set<RunKey> {
         var renamed: Set<RunKey> = []
@@ -72,9 +72,10 @@ package struct LogCollector {
             var new: ScheduleNames = old
             new.complete(from: known.firstNames)
             settled.schedules.setNames(new, at: index)
-            if settled.schedules[index].hasEarlierRuns,
-                new.script != old.script || new.file != old.file
-            {
+            // A first run among the recent entries gets the names there, and is its script's last run.
+            let earlier: Schedule = settled.schedules[index]
+            let hasUsedNames = earlier.run != nil || earlier.lastSeen != 0 && known.run == nil
+            if hasUsedNames, new.script != old.script || new.file != old.file {
                 renamed.insert(known.key)
             }
         }

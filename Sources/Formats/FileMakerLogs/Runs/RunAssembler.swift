@@ -106,7 +106,6 @@ struct RunAssembler {
         {
             new.announcement = due
         }
-        new.hasEarlierRuns = old.run != nil || old.hasEarlierRuns
         new.lastSeen = entry.time
         schedules[index] = new
         hasRuns = true

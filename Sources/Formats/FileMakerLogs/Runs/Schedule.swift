@@ -24,8 +24,6 @@ struct Schedule {
     /// The earliest names, which also go to the runs before their lines.
     var firstNames: ScheduleNames = .init()
     var run: Run?
-    /// Whether it had a run before `run`.
-    var hasEarlierRuns: Bool = false
     /// Its own next due time.
     var announcement: Announcement?
     /// The due time that `run` states, which may be that of another schedule of the same script.
@@ -38,7 +36,7 @@ struct Schedule {
     /// A 146 line whose run has not started.
     var requestedBy: String?
     var requestedAt: Int = 0
-    /// The time of its last line.
+    /// The time of its last line; 0 before the first.
     var lastSeen: Int = 0
 
     var isRunning: Bool { run?.isOpen == true }
@@ -62,7 +60,9 @@ extension Schedule: StateValue {
         coder.code(&names)
         coder.code(&firstNames)
         coder.code(&run)
-        coder.code(&hasEarlierRuns)
+        // This flag is ignored when read. It keeps the layout of earlier releases' state files.
+        var hasRun = run != nil
+        coder.code(&hasRun)
         coder.code(&announcement)
         coder.code(&runDue)
         coder.code(&runDueSchedule)
