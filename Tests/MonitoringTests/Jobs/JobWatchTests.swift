@@ -190,6 +190,60 @@ struct JobWatchTests {
         #expect(bench.incidents == ["overdue"])
     }
 
+    @Test(arguments: [[3, 6], [1, 3, 6], [3, 5, 6]])
+    func `a visitor during a server's life neither preceded nor replaced it`(visits: [Int]) {
+        var bench = stated()
+        for number in 0..<12 {
+            bench.post("b\(number)", host: "b")
+            if (2..<5).contains(number) { bench.post("a\(number)") }
+            if visits.contains(number) { bench.post("test \(number)", host: "laptop \(number)") }
+            bench.wait(100)
+        }
+        #expect(bench.incidents == ["overdue"])
+    }
+
+    @Test func `a server has not taken over from one that ran beside it`() {
+        var bench = MonitorBench()
+        for night in (0..<4).reversed() {
+            bench.post("a\(night)", start: -night * day)
+            bench.post("b\(night)", host: "b", start: -night * day - hour)
+        }
+        bench.create { ($0.grouping, $0.schedule) = (.script, .observed) }
+        bench.wait(day)
+        bench.post("test", host: "laptop")
+        bench.wait(3 * day + 2 * hour)
+        #expect(bench.incidents == ["overdue", "overdue"])
+    }
+
+    @Test func `a new server is not replaced by one that started with it`() {
+        var bench = MonitorBench()
+        for night in (0..<4).reversed() {
+            bench.post("a\(night)", start: -night * day - hour)
+            bench.post("b\(night)", host: "b", start: -night * day)
+        }
+        bench.post("test", host: "laptop", start: -3 * day - 2 * hour)
+        bench.create { ($0.grouping, $0.schedule) = (.script, .observed) }
+        for night in 1...7 {
+            bench.wait(day)
+            bench.post("later \(night)", host: "b")
+        }
+        #expect(bench.incidents == ["overdue"])
+    }
+
+    @Test(arguments: 0...2)
+    func `containers may overlap during a rollout`(sharedRuns: Int) {
+        var bench = stated()
+        for number in 0..<60 {
+            let oldest = max(number - sharedRuns, 0) / 6
+            for container in oldest...number / 6 {
+                bench.post("\(number) on \(container)", host: "container \(container)")
+            }
+            bench.wait(100)
+        }
+        // The first one has not replaced any.
+        #expect(bench.incidents == ["overdue"])
+    }
+
     @Test func `a job that turns out to send no stops does not hang`() {
         var bench = stated()
         for number in 0..<6 {

@@ -7,39 +7,41 @@ struct HostTurnover: Sendable {
 
     /// In ascending order of first runs, and then of last ones.
     private var lives: [Life]
-    /// The last runs, in ascending order.
-    private var departures: [Timestamp]
+    /// The same in ascending order of last runs, and then of first ones.
+    private var departures: [Life]
 
     init(_ all: [Life] = []) {
         lives = all.sorted(by: Self.precedes)
-        departures = all.map(\.upperBound).sorted()
+        departures = all.sorted(by: Self.departsBefore)
     }
 
     private static func precedes(_ left: Life, _ right: Life) -> Bool {
         (left.lowerBound, left.upperBound) < (right.lowerBound, right.upperBound)
     }
 
+    private static func departsBefore(_ left: Life, _ right: Life) -> Bool {
+        (left.upperBound, left.lowerBound) < (right.upperBound, right.lowerBound)
+    }
+
     mutating func replace(_ old: Life?, by new: Life?) {
-        func move<Value: Equatable>(
-            _ from: Value?, _ to: Value?, in values: inout [Value],
-            by precedes: (Value, Value) -> Bool
-        ) {
-            if let from {
-                let offset: Int = values.firstIndex(whereRising: { !precedes($0, from) })
-                if offset < values.count, values[offset] == from { values.remove(at: offset) }
+        func move(in values: inout [Life], by precedes: (Life, Life) -> Bool) {
+            if let old {
+                let offset: Int = values.firstIndex(whereRising: { !precedes($0, old) })
+                if offset < values.count, values[offset] == old { values.remove(at: offset) }
             }
-            if let to {
-                values.insert(to, at: values.firstIndex(whereRising: { precedes(to, $0) }))
+            if let new {
+                values.insert(new, at: values.firstIndex(whereRising: { precedes(new, $0) }))
             }
         }
         guard old != new else { return }
-        move(old, new, in: &lives, by: Self.precedes)
-        move(old?.upperBound, new?.upperBound, in: &departures, by: <)
+        move(in: &lives, by: Self.precedes)
+        move(in: &departures, by: Self.departsBefore)
     }
 
     /// Until when the host with this life counts as replaced; nil if it does not. It must have taken over
-    /// from one host, and another must have come before `missed`. That may be a visitor, unless it runs
-    /// again or is followed by the next. Of a host that has outlived a history, the arrival is unknown.
+    /// from a host that came before it, and another must have come before `missed` and outlived it. That
+    /// may be a visitor, unless it runs again or is followed by the next. Of a host that has outlived a
+    /// history, the arrival is unknown.
     func replacedUntil(_ life: Life, _ missed: MissedRuns) -> Timestamp? {
         let (first, last): (Timestamp, Timestamp) = (life.lowerBound, life.upperBound)
         guard first > last.daysBefore(RunTimes.days), let deadline = missed.deadline else {
@@ -47,15 +49,19 @@ struct HostTurnover: Sendable {
         }
         let gap: Int = max(last.microseconds(until: deadline), 0)
         let earliest: Timestamp = first.advanced(byMicroseconds: -gap)
-        guard
-            let departure = departures[departures.firstIndex(whereRising: { $0 >= earliest })...]
-                .first,
-            departure < last, departure <= first.advanced(byMicroseconds: gap)
-        else { return nil }
-        let since: Timestamp = max(last.advanced(byMicroseconds: -gap), first)
+        // Hosts that ran side by side for most of this life did not hand over.
+        let overlap = min(gap, first.microseconds(until: last) / 2)
+        let latest = first.advanced(byMicroseconds: overlap)
+        let offset = departures.firstIndex(whereRising: { $0.upperBound >= earliest })
+        let departed = departures[offset...].lazy.prefix {
+            $0.upperBound < last && $0.upperBound <= latest
+        }
+        guard departed.contains(where: { $0.lowerBound <= first }) else { return nil }
+        let since: Timestamp = last.advanced(byMicroseconds: -overlap)
         let later: ArraySlice<Life> = lives[
             lives.firstIndex(whereRising: { $0.lowerBound > since })...]
-        guard later.first?.lowerBound ?? .never <= deadline else { return nil }
+        let arrived = later.lazy.prefix { $0.lowerBound <= deadline }
+        guard arrived.contains(where: { $0.upperBound > last }) else { return nil }
         let end: Timestamp = deadline.advanced(byMicroseconds: gap)
         let goesOn: Bool = later.lazy.prefix { $0.lowerBound <= end }.contains {
             $0.upperBound > deadline
