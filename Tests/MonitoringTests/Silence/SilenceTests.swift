@@ -66,7 +66,9 @@ struct SilenceTests {
             for (job, model) in models.enumerated() where job > 0 || refusal == .none || !isReported
             {
                 let heard = Set(told.filter { $0.subject == marks[job] }.map(\.problem.slug))
-                let allowed = model.problems.union(model.awaitsResult ? ["overdue"] : [])
+                let givenUp = play.givenUp[target, default: []].filter { $0.subject == marks[job] }
+                let allowed = model.problems.union(model.awaitsResult ? ["overdue"] : []).union(
+                    givenUp.map(\.problem.slug))
                 if !model.problems.isSubset(of: heard) || !heard.isSubset(of: allowed) {
                     return
                         "job \(job) is \(model.problems.sorted()), but \(target) heard \(heard.sorted())"

@@ -15,6 +15,8 @@ struct SitePlay {
     private var delivery = SitePost()
     /// The problems whose last message to each target said that they are open.
     private(set) var told: [String: Set<IncidentKey>] = [:]
+    /// The problems whose end a target refused for seven days, and that were given up with a notification.
+    private(set) var givenUp: [String: Set<IncidentKey>] = [:]
     /// Counts the messages that said "Recovered" without a good run after the problem's own.
     private(set) var falseRecoveryCount: Int = 0
     private var goodRuns: Set<Sequence> = []
@@ -126,8 +128,16 @@ struct SitePlay {
     }
 
     private mutating func deliver(seconds: Int) {
-        for mail in delivery.send(&directory, seconds: seconds, at: bench.log.time(at: bench.wall))
-        { receive(mail) }
+        let time = bench.log.time(at: bench.wall)
+        let oldEnds = directory.mail.owed.filter { mail in
+            mail.owedAt <= time.daysBefore(7)
+                && mail.incidentItems.allSatisfy { $0.incident.closure != nil }
+        }
+        for mail in delivery.send(&directory, seconds: seconds, at: time) { receive(mail) }
+        for mail in oldEnds where directory.mail.wasGivenUp(mail.id) {
+            givenUp[mail.order.recipient, default: []].formUnion(
+                mail.incidentItems.map(\.incident.key))
+        }
     }
 
     private mutating func receive(_ mail: OwedMail) {
@@ -138,6 +148,7 @@ struct SitePlay {
                 falseRecoveryCount += 1
             }
         }
+        givenUp[target]?.subtract(incidents.map(\.key))
         told[target, default: []].subtract(incidents.map(\.key))
         told[target, default: []].formUnion(incidents.filter { $0.closure == nil }.map(\.key))
     }
