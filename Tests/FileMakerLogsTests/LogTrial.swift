@@ -78,8 +78,13 @@ enum LogTrial {
         var fresh = LogCollector()
         let whole: [RunEvent] = read(folder, with: &fresh)
         // A script that logs errors after a crash has kept it from starting has no one right reading.
-        let isContradictory: Bool = whole.contains {
-            $0.run.messageID == MessageID.engineCrashed && !$0.run.hasScript && $0.otherFile != nil
+        // If its end is logged too, all that remains is a file name from an error that no run has.
+        let isContradictory: Bool = whole.contains { event in
+            guard !event.run.hasScript, event.otherFile != nil else { return false }
+            return event.run.messageID == MessageID.engineCrashed
+                || !whole.contains {
+                    $0.key == event.key && ($0.run.isOpen || !$0.run.steps.isEmpty)
+                }
         }
         guard folder.isOrdered, !isContradictory else { return whole.count }
         for event in whole {
