@@ -295,8 +295,8 @@ class TestBackupAndRestore:
     def test_an_erased_id_stays_closed_after_a_restore(self, cluster, scratch, directory):
         data = scratch / "erased"
         daybook("restore", directory, "--data", data)
+        check_restored(data, stored_rows(cluster)[: len(read_log(directory)[0])])
         with ServedDirectory(data) as restored:
-            assert stored_rows(restored)[:-1] == stored_rows(cluster)[:-1], "all but the last records"
             add_token(restored)
             again = restored.post("secret-id", notes=["secret-text"])
             assert (again.status, again.json["data"].get("erased")) == (200, True), f"{again.json}"
