@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+from support.breakpoints import Breakpoint
 from support.files import segments
 from support.harness import until
 from support.small_disks import MIB, SmallDiskCluster
@@ -151,6 +152,9 @@ def test_a_node_that_missed_an_erasure_needs_no_room_for_a_second_archive(cluste
     post_history(cluster, rng, 14_000)
     until_compressed(cluster)
     cluster.stop(3)
+    # Node 3 would gain room by deleting its column files, and might then have to give up no segment.
+    for path in cluster.data(3).glob("*.columns"):
+        path.unlink()
     cluster.leave_free(3, WATERMARK)
     cluster.leader()
     cluster.run("erase", "--search", SECRET, "--at-most", "70", "--reason", "r", "--wait")
@@ -159,9 +163,14 @@ def test_a_node_that_missed_an_erasure_needs_no_room_for_a_second_archive(cluste
             event(f"later-{number}", application="planox2", notes=["x" * 800])
             for number in range(first, first + 100)
         )
-    cluster.start(3)
-    until(lambda: any(cluster.data(3).glob("*.replaced")), 120, "node 3 gives up a segment", 0.005)
-    cluster.kill(3)
+
+    def has_given_up():
+        return any(not mark.with_suffix("").exists() for mark in cluster.data(3).glob("*.replaced"))
+
+    removal = Breakpoint(cluster.directory, "remove", "0*.segment")
+    node = cluster.start(3, environment=removal.environment)
+    with removal.holding(node, "node 3 gives up a segment", has_given_up):
+        cluster.kill(3)
     cluster.start(3)
     cluster.until_equal()
     until_erased_on(cluster, 3)
