@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from support.amounts import scaled
+from support.breakpoints import Breakpoint
 from support.cluster import Cluster
 from support.files import DISK_BYTES, SCALED_SEGMENTS, fill, flip, small_disk
 from support.harness import until
@@ -356,9 +357,10 @@ class TestBackupAndRestore:
         shutil.copytree(directory, copy)
         fill(cluster, 40, "killed")
         before = json.loads((copy / "backup").read_text())
-        with cluster.spawn("backup", copy) as process:
-            until(lambda: any(copy.glob("*.fetched")) or process.has_exited(), 60, "it copies", 0.001)
+        copying = Breakpoint(scratch, "write", "*.segment.fetched")
+        with copying.spawn(cluster, "backup", copy) as process, copying.holding(process, "it copies"):
             process.end(signal.SIGKILL)
+        assert any(copy.glob("*.fetched"))
         daybook("verify", copy)
         rows, problems = read_log(copy)
         assert problems == []

@@ -7,6 +7,7 @@ import socket
 import subprocess
 
 import pytest
+from support.breakpoints import Breakpoint
 from support.demo import is_running, running_demo
 from support.harness import BINARY, until
 from support.program import Daybook, daybook
@@ -80,8 +81,12 @@ def test_no_node_outlives_the_demo(tmp_path, ending):
     assert ending == signal.SIGKILL or list((tmp_path / "data").iterdir()) == []
 
 
-def test_the_demo_ends_cleanly_while_it_records_its_past(tmp_path):
-    with Daybook("demo", "--port", "0", "--nodes", "3", environment=variables(tmp_path)) as demo:
-        until(lambda: "Recording" in demo.said(), 60, "the demo begins")
-        assert demo.end() == 0
+def test_the_demo_ends_cleanly_while_it_records_its_past(tmp_path, scratch):
+    writing = Breakpoint(scratch, "write", "0*.segment")
+    environment = variables(tmp_path) | writing.environment
+    with Daybook("demo", "--port", "0", "--nodes", "3", environment=environment) as demo:
+        with writing.holding(demo, "the demo begins", lambda: "Recording" in demo.said()):
+            demo.process.terminate()
+        assert demo.wait(60) == 0
+        assert "Ctrl-C" not in demo.said()
     assert list(tmp_path.iterdir()) == []

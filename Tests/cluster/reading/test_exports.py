@@ -1,6 +1,5 @@
 """Exports: each form holds what the log holds, across gateways that die; spreadsheets open the table."""
 
-import contextlib
 import csv
 import itertools
 import json
@@ -8,8 +7,9 @@ import re
 import subprocess
 
 import pytest
+from support.breakpoints import Breakpoint
 from support.cluster import GATEWAY
-from support.harness import require, until
+from support.harness import require
 from support.wire import event, post
 
 # A busy machine needs more than the default deadline for a post of 5,000 events.
@@ -171,17 +171,11 @@ class TestLongTable:
         """It gets its name only at the end."""
         append(cluster, many(100_000, "c", "fms-03"))
         path, where = scratch / "long.csv", ("--filter", "host_name:fms-03")
-
-        def has_begun():
-            with contextlib.suppress(FileNotFoundError):
-                return (scratch / "long.csv.part").stat().st_size > 0
-            return path.exists()
-
-        with cluster.spawn("export", *where, "-o", path, token=cluster.token) as command:
-            until(has_begun, 60, "the export runs")
-            cluster.kill(GATEWAY)
-            if path.exists():
-                assert command.wait(60) == 0, "the file had its name before the export was whole"
+        writing = Breakpoint(scratch, "write", "long.csv.part")
+        with writing.spawn(cluster, "export", *where, "-o", path, token=cluster.token) as command:
+            with writing.holding(command, "the export runs"):
+                cluster.kill(GATEWAY)
+                assert not path.exists(), "the file had its name before the export was whole"
             cluster.restart(GATEWAY)
             assert command.wait() == 0, command.said()
         compare(table(path)[0], cluster.run("replay", *where, token=cluster.token).rows)

@@ -25,6 +25,11 @@ STOP = {"stop_time": "2026-11-24T03:12:00Z", "notes": [{"outcome": "failed"}]}
 SUBSCRIPTIONS = "/v1/subscriptions"
 COPY = {"name": "copy", "from": 0, "removals": True}
 LEASE = "ab" * 16
+# Once the program has passed the sequence, it stays between storing the next row and storing its position.
+HOLD = """
+    CREATE TRIGGER hold BEFORE UPDATE ON position WHEN OLD.next > {sequence} BEGIN
+        SELECT count(*) FROM (WITH RECURSIVE endless AS (SELECT 1 UNION ALL SELECT 1 FROM endless) SELECT * FROM endless);
+    END"""
 
 
 class Consumer:
@@ -54,6 +59,10 @@ class Consumer:
                 return database.execute(statement).fetchall()
             except sqlite3.OperationalError:
                 return []
+
+    def execute(self, script):
+        with contextlib.closing(sqlite3.connect(self.directory / "events.db")) as database:
+            database.executescript(script)
 
     def table(self):
         return summary(json.loads(text) for (text,) in self.select("SELECT json FROM events"))
@@ -225,8 +234,7 @@ class TestCopies:
 
     def test_the_program_obeys_a_restart_row_after_its_position(self, copies):
         copies.consumer.kill()
-        with contextlib.closing(sqlite3.connect(copies.consumer.directory / "events.db")) as database:
-            database.executescript("UPDATE position SET next = 1; DELETE FROM events; INSERT INTO events VALUES (1000000, 'stale', '')")
+        copies.consumer.execute("UPDATE position SET next = 1; DELETE FROM events; INSERT INTO events VALUES (1000000, 'stale', '')")
         copies.consumer.start()
         until(lambda: copies.consumer.select("SELECT 1 FROM position WHERE restart NOTNULL"), TIMEOUT, "a restart")
         copies.assert_right()
@@ -234,11 +242,15 @@ class TestCopies:
     def test_the_program_is_killed_while_it_catches_up(self, copies, rng):
         copies.consumer.kill()
         receipts = record(copies.server, *(f"e-{number}" for number in range(900)))
-        copies.consumer.start()
-        for sequence in sorted(receipt["sequence"] for receipt in rng.sample(receipts, 4)):
+        for sequence in sorted(receipt["sequence"] for receipt in rng.sample(receipts[:-1], 4)):
+            copies.consumer.execute(HOLD.format(sequence=sequence))
+            copies.consumer.start()
             has_passed = functools.partial(copies.consumer.select, f"SELECT 1 FROM position WHERE next > {sequence}")
-            until(has_passed, TIMEOUT, f"it has passed {sequence}", 0.002)
-            copies.interrupt()
+            until(has_passed, TIMEOUT, f"it has passed {sequence}")
+            assert "e-899" not in copies.consumer.table()
+            copies.consumer.kill()
+            copies.consumer.execute("DROP TRIGGER hold")
+        copies.consumer.start()
         assert "e-899" in copies.assert_right()
 
     def test_requests_that_cannot_have_the_rows_are_refused(self, copies):

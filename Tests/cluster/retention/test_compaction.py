@@ -11,6 +11,7 @@ import re
 from types import SimpleNamespace
 
 import pytest
+from support.breakpoints import Breakpoint
 from support.cluster import SMALL_SEGMENTS
 from support.files import flip
 from support.harness import until
@@ -247,10 +248,19 @@ class TestCompaction:
 
     @pytest.mark.parametrize("turn", range(4), ids=["follower", "leader", "follower-again", "leader-again"])
     def test_all_ends_equal_after_a_kill_during_a_run(self, cluster, turn):
-        victim = cluster.leader() if turn % 2 else cluster.leader() % 3 + 1
+        leader = cluster.leader()
+        victim = leader if turn % 2 else leader % 3 + 1
+        cluster.until_settled()
+        # Only outputs have a generation in their names. Compression would write earlier ones again.
+        output = Breakpoint(cluster.directory, "write", "0*.*.segment*")
+        cluster.restart(victim, environment=output.environment | NO_COMPRESSION)
+        cluster.make_leader(leader)
         fill(cluster, range(100 + 4 * turn, 104 + 4 * turn))
-        cluster.run("compact")
-        cluster.kill(victim)
+        with cluster.spawn("compact") as command:
+            with output.holding(cluster.running[victim], f"node {victim} writes an output"):
+                cluster.kill(victim)
+            # A leader may have died before it responded.
+            command.wait()
         cluster.restart(victim)
         cluster.until_ready()
 

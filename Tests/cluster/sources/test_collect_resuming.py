@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from support.breakpoints import Breakpoint
 from support.collecting import (
     compare,
     dry_run,
@@ -234,10 +235,15 @@ def test_thousands_of_runs_are_each_recorded_once_although_the_collector_is_kill
             "".join(f"{line.text}\n" for line in lines if line.log == log).encode()
         )
     state = ("--state", str(site.directory / "busy.state"))
-    with site.follow(folder, *state) as collector:
-        first = "/v1/events?host_name=busy&newest=1"
-        until(lambda: site.server.ask("GET", first).body, 60, "the first batch")
-        collector.process.kill()
+    sending = Breakpoint(site.directory, "write", "socket:*")
+    libraries = f"{sending.environment['LD_PRELOAD']} {site.environment['LD_PRELOAD']}"
+    environment = site.environment | sending.environment | {"LD_PRELOAD": libraries}
+    with (
+        Daybook("collect", "filemaker", folder, "--follow", *state, environment=environment) as collector,
+        sending.holding(collector, "the first batch is recorded", lambda: site.revisions("busy")),
+    ):
+        collector.end(signal.SIGKILL)
+    assert len(site.runs("busy")) < len(runs)
     site.collect(folder, *state)
     compare(site.revisions("busy"), [expected_facts(run) for run in runs], "the revisions")
 
