@@ -60,7 +60,7 @@ def upgrade_under_load(site, package):
     assert posted and all(f'"{name}"' in events for name in posted)
 
 
-@pytest.mark.one_in(3)
+@pytest.mark.long_only
 @pytest.mark.parametrize("kind", ["plain", "nat", "mixed"])
 def test_clients_change_nothing_and_every_message_is_true(tmp_path, base_system, packages, kind):
     with Network(base_system, tmp_path, NAMES) as network, ntfy_server(tmp_path / "ntfy", CLIENT) as phone:

@@ -23,6 +23,7 @@ RELEASED_VERSIONS = {
     "0.3.0": "0.3.0~dev+1232.commit.41a9b0a6b5f3",
     "0.4.0": "0.4.0~dev+1636.commit.4561cab89c38",
     "0.5.0": "0.5.0~dev+1980.commit.56ab9ac61bad",
+    "0.6.0": "0.6.0+2111.commit.c0e778ce4d6a",
 }
 # The sources of the files that dpkg and systemd read in those packages.
 RELEASED_FILES = {

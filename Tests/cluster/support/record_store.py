@@ -13,15 +13,16 @@ from support.harness import FILES, until
 from support.mock_provider import MockProvider
 from support.ports import allocate
 from support.stores import APPLICATION, EMAIL, Json, RecordedStore
-from support.wire import event
+from support.wire import event, sensitive
 
 ALERT_RULES = 'from = audit@example.com\nalert = script_name is "Payroll" -> ops@example.com\n'
 # Small segments, so that the store has sealed and compacted ones; signatures without a wait.
 SERVE_FLAGS = ("--segment-bytes", "262144", "--checkpoint-every-s", "1")
 TOKEN_FLAGS = ("--application", APPLICATION, "--permission", "audit_events_fmp/*", "--permission", "events/*")
+PASSWORD = "a sample password"
 # Beside the data directory and the application's token.
 ARCHIVED = (
-    *("backup", "spool", "pw", "more.ndjson", "rules", "ping.key", "jobs.csv"),
+    *("backup", "spool", "pw", "more.ndjson", "rules", "ping.key", "jobs.csv", "remembered.token"),
     *("log.vkey", "event.tlog-proof", "period.tar", "receipt.tar"),
 )
 IMPORT_FLAGS = (
@@ -46,10 +47,15 @@ def write_rows(path: Path, rows: list[Json]) -> None:
 
 def add_access(store: Cluster) -> None:
     password = store.directory / "pw"
-    password.write_text("a sample password\n", encoding="utf-8")
+    password.write_text(f"{PASSWORD}\n", encoding="utf-8")
     store.run("application", "update", APPLICATION, "--time-zone", "Europe/Vienna")
     for email in (EMAIL, "deleted@example.com"):
         store.run("user", "create", email, "--record", "employee", "--password-file", password)
+    auditor = ("--access", "cluster-auditor", "--application", APPLICATION, "--password-file", password)
+    store.run("user", "create", "auditor@example.com", *auditor)
+    login = {"email": "auditor@example.com", "password": PASSWORD, "application": APPLICATION, "remember_me": True}
+    session = sensitive(store.port, "sessions/create", login).json["data"]["token"]
+    (store.directory / "remembered.token").write_text(session, encoding="utf-8")
 
 
 def add_secrets(store: Cluster) -> None:

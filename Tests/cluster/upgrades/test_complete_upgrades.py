@@ -126,6 +126,10 @@ class TestStoreOf_0_5_0(LaterRemovals, RecordedRemovals):
     version = "0.5.0"
 
 
+class TestStoreOf_0_6_0(LaterRemovals, RecordedRemovals):
+    version = "0.6.0"
+
+
 def test_the_store_of_every_release_is_tested():
     tested = [steps.version for name, steps in globals().items() if name.startswith("TestStoreOf")]
     assert tested == [release.version for release in RELEASES]

@@ -315,6 +315,11 @@ def test_the_mail_server_is_kept(store):
     assert "127.0.0.1" in store.run("mail", "show", "--json").stdout
 
 
+@each_store(since="0.6.0")
+def test_a_cluster_auditors_remembered_session_reads_events(store):
+    assert len(store.run("search", "--limit", "1", "--json", token=store.read("remembered.token")).rows) == 1
+
+
 # Outputs
 
 

@@ -7,6 +7,7 @@ from support.two_applications import PASSWORD, create_user
 from support.wire import sensitive
 
 
+@pytest.mark.long_only
 @pytest.mark.parametrize("wish", [{}, {"remember_me": True}], ids=["no wish", "wish"])
 def test_neither_the_upgrade_nor_a_login_lengthens_a_session(start_cluster, wish):
     def log_in(**more):
