@@ -1,3 +1,4 @@
+import Bytes
 import Records
 import SegmentLog
 import Simulation
@@ -156,6 +157,8 @@ private final class ReplacingDisk: Disk {
         guard isOld(name) else { return try disk.read(name, at: offset, count: count) }
         return Array(old[offset..<min(old.count, offset + count)])
     }
+
+    func readBack(_ name: String) throws(DiskError) -> Digest? { try disk.readBack(name) }
 
     private func isOld(_ name: String) -> Bool {
         !hasReplaced && (name == FileName.manifest(0) || name == FileName.manifest(1))

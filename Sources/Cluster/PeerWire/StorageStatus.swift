@@ -97,7 +97,8 @@ package struct ArchiveCare: Equatable, Sendable {
     package var scrubPasses: UInt64 = 0
     /// When that was last so; nil: not yet.
     package var lastScrub: Timestamp?
-    /// Chunks of archived segments that came from peers.
+    /// Chunks of archived segments that came from peers, and one for each new segment that was written
+    /// wrong and discarded.
     package var repairedChunks: UInt64 = 0
     /// Entries of the log's end that came from peers before the node joined.
     package var repairedEntries: UInt64 = 0

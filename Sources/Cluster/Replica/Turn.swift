@@ -70,6 +70,8 @@ package enum ReplicaNotice: Equatable, Sendable {
     case fetched(file: String, byteCount: Int, of: Takeover?)
     /// A file of the archive is not what it should be: peers are asked for it.
     case damaged(file: String)
+    /// The disk returned a new segment wrong. The old file stays, and the work is tried again.
+    case miswritten(file: String)
     /// Somebody of an older release asked for this, and it fits into no frame of that release.
     case tooLong(String, byteCount: Int)
     /// What the peer sent is not what was asked for.

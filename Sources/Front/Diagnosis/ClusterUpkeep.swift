@@ -59,11 +59,11 @@ extension ClusterExamination {
                 Finding(
                     .diskDamages, node: id(node),
                     problem:
-                        "\(title(node)) has repaired \(Counted.text(repaired, "damaged piece")) of "
-                        + "its files since its start.",
+                        "\(title(node)) has repaired or discarded "
+                        + "\(Counted.text(repaired, "damaged piece")) of its files since its start.",
                     meaning:
-                        "No event is lost, but its disk returned wrong bytes. Check the disk. "
-                        + "Restarting the node resets the count.",
+                        "No event is lost, but its disk returned wrong bytes. Check the disk and "
+                        + "the memory. Restarting the node resets the count.",
                     host: host(node), command: "journalctl -k -p warning"))
         }
     }

@@ -67,6 +67,11 @@ extension NodeServer {
             log.write(.warning, "got something else than was asked for", [("peer", "\(peer)")])
         case .compacted(let index, let text):
             log.write(.info, "compacted", [("entry", "\(index)"), ("what", text)])
+        case .miswritten(let file):
+            log.write(
+                .warning,
+                "the disk returned a new segment wrong: keeps the old file, and tries again",
+                [("file", file)])
         case .compactionFailed(let index, let reason):
             log.write(
                 .warning, "takes no part in a compaction",

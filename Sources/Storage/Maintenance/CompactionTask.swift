@@ -12,10 +12,11 @@ import TreeFiles
 /// of one step (`ReplicaSettings.compactionSegments`).
 package enum CompactionTask: Equatable, Sendable {
     /// Makes the outputs of these inputs, beside them. `tail` continues the manifest as far as case
-    /// holds have to be checked. With a recipe the outputs get column files.
+    /// holds have to be checked. With a recipe the outputs get column files. `readsBack`: each output
+    /// is read from the disk again, because no peer will have a copy.
     case make(
         [CompactionInput], rules: CompactionRules, tail: [SegmentDescriptor] = [],
-        columns: ColumnRecipe? = nil)
+        columns: ColumnRecipe? = nil, readsBack: Bool = false)
     /// Says what would become of the segment at this place of the manifest, which `tail` continues.
     /// Writes nothing.
     case plan(
@@ -54,7 +55,8 @@ package enum CompactionTaskReport: Equatable, Sendable {
     case preparing(compaction: LogIndex)
     /// In the order of the inputs.
     case made(compaction: LogIndex, [MadeSegment])
-    /// An input is damaged, or there is no room for an output. No output of the compaction stays.
+    /// An input is damaged, or an output did not fit or was written wrong. No output of the compaction
+    /// stays.
     case failed(compaction: LogIndex, ReadFailure)
     case swapped(compaction: LogIndex, Manifest, ExpiredRows)
     /// The same of an estimate.
@@ -93,7 +95,7 @@ extension Maintainer {
         _ task: CompactionTask
     ) throws(ReadFailure) -> CompactionTaskReport {
         switch task {
-        case .make(let inputs, let rules, let tail, let recipe):
+        case .make(let inputs, let rules, let tail, let recipe, let readsBack):
             let superseded: SupersededBits?
             do {
                 superseded = try supersededBits(for: rules, of: inputs.map(\.segment), tail: tail)
@@ -104,7 +106,7 @@ extension Maintainer {
                 return try fail(error, rules)
             }
             guard let superseded else { return .preparing(compaction: rules.compaction) }
-            return try make(inputs, rules, superseded, recipe)
+            return try make(inputs, rules, superseded, recipe, readsBack: readsBack)
         case .plan(let place, let rules, let tail, let storage):
             do {
                 guard let bits = try estimatedBits(for: rules, at: place, tail: tail) else {
@@ -152,7 +154,7 @@ extension Maintainer {
 
     private mutating func make(
         _ inputs: [CompactionInput], _ rules: CompactionRules, _ superseded: SupersededBits,
-        _ recipe: ColumnRecipe?
+        _ recipe: ColumnRecipe?, readsBack: Bool
     ) throws(ReadFailure) -> CompactionTaskReport {
         let segments: [SegmentDescriptor] = inputs.map(\.segment)
         var inputs: [CompactionInput] = inputs
@@ -173,7 +175,7 @@ extension Maintainer {
                 SegmentMaking(
                     input: input, rules: rules, superseded: superseded,
                     recycled: place < recycled.count ? recycled[place] : nil,
-                    tree: root, manifest: manifest, columns: columns))
+                    tree: root, manifest: manifest, columns: columns, readsBack: readsBack))
         }
         let results = try run(makings) { () throws(ReadFailure) in try removeFound(replacedFiles) }
         replacedFiles = []
@@ -189,7 +191,7 @@ extension Maintainer {
         return .made(compaction: rules.compaction, made)
     }
 
-    /// Throws unless an input is damaged or an output does not fit.
+    /// Throws unless a file is damaged or an output does not fit.
     private func failure(
         _ error: ReadFailure, of inputs: [SegmentDescriptor], _ rules: CompactionRules
     ) throws(ReadFailure) -> CompactionTaskReport {

@@ -49,6 +49,8 @@ package struct SegmentMaking: Sendable {
     let manifest: Manifest
     /// nil if the output gets no column file. The tables are the manifest's.
     let columns: (tables: IndexTables, recipe: ColumnRecipe)?
+    /// Whether the output is read from the disk again, and compared with its digest.
+    let readsBack: Bool
 
     /// Makes the output, its places and its columns, durable on return. Memory is that of
     /// `SegmentCompaction`, and that of one block of columns.
@@ -76,19 +78,26 @@ package struct SegmentMaking: Sendable {
         if try known.contradicts(output.leaves, as: input.sequences) {
             throw .corrupt(file: input.segment.file, offset: 0, defect: .otherEntries)
         }
+        let miswritten = ReadFailure.corrupt(
+            file: output.descriptor.file, offset: 0, defect: .miswritten)
         let places: SegmentPlaces
         if let summary = try carriedSummary(output.tally, on: disk) ?? indexer.finishSummary() {
             places = SegmentPlaces(
                 digests: written.digests, catalogue: written.catalogue, summary: summary.encoded)
         } else {
-            places = try output.descriptor.described(after: input.before, on: disk)
+            do { places = try output.descriptor.described(after: input.before, on: disk) } catch {
+                throw error.isDamage(of: output.descriptor.file) ? miswritten : error
+            }
         }
+        var stored: Digest? = output.descriptor.digest
         do {
             try disk.createAnew(output.descriptor.places)
             try disk.writeUnsynced([places.encoded], to: output.descriptor.places, at: 0)
             if PlantedBug.outputsNotSynced.isPlanted { return made }
             try disk.sync([output.descriptor.file, output.descriptor.places])
+            if readsBack { stored = try disk.readBack(output.descriptor.file) }
         } catch { throw .disk(error) }
+        guard stored == output.descriptor.digest else { throw miswritten }
         try indexer.finishColumns(of: output.descriptor)
         return made
     }

@@ -17,6 +17,7 @@ extension LogDefect {
         case .bytesAfterSeal: "bytes behind the SEAL"
         case .otherEntries: "sound, but other entries than the manifest says"
         case .digest: "not the bytes that the manifest names"
+        case .miswritten: "the disk returned other bytes than were just written"
         case .missing: "the file is missing"
         case .name: "the name is no segment's, and a node does not start with it"
         case .identity: "not readable: whose directory this is, is not known"

@@ -1,3 +1,5 @@
+package import Bytes
+
 /// What the kernel, or a simulated disk, answered instead of doing what it was asked.
 ///
 /// After one of these from a write nothing about the file is known: the process ends
@@ -42,6 +44,10 @@ package protocol Disk {
 
     /// Reads like `read`, but a bad block is an error: for bytes that are written back unverified.
     func readIntact(_ name: String, at offset: Int, count: Int) throws(DiskError) -> [UInt8]
+
+    /// The digest of a segment's synced file, compressed or not and under any name, as the medium
+    /// returns it and not the page cache. nil if it is damaged.
+    func readBack(_ name: String) throws(DiskError) -> Digest?
 
     /// One gathered write, durable on return; grows the file when it reaches beyond its end.
     func write(_ parts: [[UInt8]], to name: String, at offset: Int) throws(DiskError)

@@ -18,6 +18,8 @@ package enum LogDefect: Error, Equatable, Sendable {
     case unsealed
     /// Not the bytes that the manifest names.
     case digest
+    /// A new file that the disk returns other than it was written.
+    case miswritten
     /// Sound entries, but not those of which the manifest speaks.
     case otherEntries
     /// Bytes behind a SEAL.

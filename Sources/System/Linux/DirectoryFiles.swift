@@ -157,6 +157,11 @@ package final class DirectoryFiles: StoredFiles {
         try syncDirectory("sync", last)
     }
 
+    package func dropCache(of name: String) throws(DiskError) {
+        // This is advice, which a file system without a cache of its own may refuse.
+        _ = posix_fadvise(try openFile(name, "read").descriptor.number, 0, 0, POSIX_FADV_DONTNEED)
+    }
+
     /// Returns where the write ends.
     private func write(
         _ parts: [[UInt8]], to number: Int32, _ name: String, at offset: Int

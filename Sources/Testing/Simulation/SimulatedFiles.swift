@@ -242,6 +242,9 @@ package final class SimulatedFiles: StoredFiles {
         try perform("sync", last, growth: 0) { $0.sync(names) }
     }
 
+    /// What is synced is the same in the cache and on the medium.
+    package func dropCache(of name: String) {}
+
     package func resize(_ name: String, byteCount: Int) throws(DiskError) {
         let size = try existingByteCount("resize", name)
         try demandGoodSectors(around: [byteCount], "resize", name)

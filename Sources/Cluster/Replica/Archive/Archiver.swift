@@ -32,7 +32,7 @@ struct Archiver {
     var servedManifests: [NodeID: Manifest] = [:]
     /// Reads that wait until a segment is mended.
     var parkedReads: [ParkedRead] = []
-    /// Chunks that were mended since the start.
+    /// Chunks that were mended since the start, and one for each new segment that was written wrong.
     var repairedChunks: UInt64 = 0
     /// Segments that could not be read while the node had no peers to repair them from.
     var unreadable: [SegmentDescriptor] = []
@@ -165,11 +165,22 @@ struct Archiver {
             mergeIndex(log, &turn)
         case .merged(let table): merged(table, log, &turn)
         case .compaction(let report): compacted(report, &log, &turn)
-        case .compressed(let stored): compression.finish(stored, &log, now: turn.now)
+        case .compressed(let stored):
+            for row in stored where row.outcome == .miswritten {
+                noteBadWrite(of: row.segment.file, &turn)
+            }
+            compression.finish(stored, &log, now: turn.now)
         case .columns(let outcomes): columns.finish(outcomes, &log, now: turn.now)
         case .tree, .audited: preconditionFailure("\(report) is not of the archive")
         case .done: break
         }
+    }
+
+    /// Reports a new file that was discarded because the disk returned it wrong.
+    mutating func noteBadWrite(of file: String, _ turn: inout Turn) {
+        repairedChunks += 1
+        turn.notices.append(.miswritten(file: file))
+        turn.hasNews = true
     }
 
     /// Has index tables merged when that is due, one step at a time, so that other tasks are not

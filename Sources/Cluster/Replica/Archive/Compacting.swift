@@ -13,6 +13,7 @@ import SegmentLog
 // - a node's part of a compaction follows from its COMPACT entry, its archive and its index alone
 // - parts are done in log order, one task of the maintainer at a time
 // - a manifest names outputs only when a majority has made them
+// - a node that is a majority by itself has read its outputs back from the disk before that
 // - files that a manifest named stay until the compaction that replaced them is collected
 
 /// This node's share of the log's compactions, and its knowledge of other nodes' compactions.
@@ -41,11 +42,11 @@ struct Compacting {
         var removals: [RemovalRange] = []
         var readers: RemovedRanges = .init()
         var isCollected = false
-        /// It failed for want of room: there may be some later.
-        var lackedRoom = false
-        /// Further tries when there is no room. Other files can take the room for a moment, such as
-        /// the next segment's while it is preallocated.
-        var roomRetries: Int = 5
+        /// It failed for want of room, or by a bad write.
+        var maySucceedLater: Bool = false
+        /// Further tries after a bad write, or when there is no room. Other files can take the room for
+        /// a moment, such as the next segment's while it is preallocated.
+        var retries: Int = 5
         var retryAt: Instant = .zero
         /// The first indexes of inputs that it could not use. Each gets one repair and another try.
         var damagedInputs: [LogIndex] = []
@@ -317,7 +318,8 @@ extension Archiver {
                     next.map { place in
                         CompactionInput(
                             segments[place], after: place > 0 ? segments[place - 1] : nil)
-                    }, rules: rules, tail: tail, columns: shortage(log) == nil ? recipe : nil)))
+                    }, rules: rules, tail: tail, columns: shortage(log) == nil ? recipe : nil,
+                    readsBack: log.voters.count < 2)))
     }
 
     private mutating func swap(_ log: ReplicatedLog, _ turn: inout Turn) {
@@ -374,10 +376,15 @@ extension Archiver {
             compacting.parts[0].forgetOutputs()
             if failure.isNoSpace {
                 needs.step = (compacting.parts[0].work, roomForOutputs(log))
-                if retryLater(log, now: turn.now) { return }
             }
+            var mayPass = failure.isNoSpace
+            if case .corrupt(let file, _, .miswritten) = failure {
+                noteBadWrite(of: file, &turn)
+                mayPass = true
+            }
+            if mayPass, retryLater(log, now: turn.now) { return }
             compacting.parts[0].phase = .failed
-            compacting.parts[0].lackedRoom = failure.isNoSpace
+            compacting.parts[0].maySucceedLater = mayPass
             turn.notices.append(.compactionFailed(index, "\(failure)"))
             repairInput(after: failure, &log, &turn)
         case .swapped(let index, let manifest, let expired):
@@ -425,12 +432,12 @@ extension Archiver {
         }
     }
 
-    /// Whether the part that lacked room tries again before it reports the failure.
+    /// Whether the part tries again before it reports the failure.
     private mutating func retryLater(_ log: ReplicatedLog, now: Instant) -> Bool {
-        guard compacting.parts[0].roomRetries > 0, !compacting.parts[0].open.isDone else {
+        guard compacting.parts[0].retries > 0, !compacting.parts[0].open.isDone else {
             return false
         }
-        compacting.parts[0].roomRetries -= 1
+        compacting.parts[0].retries -= 1
         compacting.parts[0].retryAt = now.advanced(
             byNanoseconds: log.settings.compactionReportNanoseconds)
         compacting.parts[0].phase = .waiting

@@ -15,7 +15,7 @@ struct CompressionSchedule {
     private static let batchCount: Int = 256
     /// While events come, the pause after a task is this many times its duration, up to the limit.
     private static let pauseFactor: UInt64 = 19
-    /// Also the pause while the disk has no room.
+    /// Also the pause while the disk has no room, and after a bad write.
     private static let pauseLimitNanoseconds: UInt64 = 10_000_000_000
 
     private struct Running {
@@ -86,7 +86,8 @@ struct CompressionSchedule {
             case .damaged:
                 log.note(damaged: row.segment.firstIndex)
                 finished.insert(row.segment.digest)
-            case .noSpace: pausedUntil = now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
+            case .noSpace, .miswritten:
+                pausedUntil = now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
             }
         }
         dropDone(log.storedSizes)

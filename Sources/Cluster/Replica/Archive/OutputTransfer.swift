@@ -36,21 +36,21 @@ extension Archiver {
         }
     }
 
-    /// Asks a peer for what is lacking, or makes it again where only room was.
+    /// Asks a peer for what is lacking, or makes it again after a failure that may pass.
     mutating func takeOverOutputs(_ log: ReplicatedLog, now: Instant) {
         guard lacksCompaction(log), isSettled, now >= max(compacting.takeOverAt, refusedUntil),
             log.consensus.leader != nil
         else { return }
         let peers = log.peers
         // Segments arrive uncompressed, so making the outputs may fit where fetching them does not.
-        let lackedRoom =
+        let mayRemake =
             log.replaced.isEmpty
-            && compacting.parts.first.map { $0.phase == .failed && $0.lackedRoom } ?? false
-        guard lackedRoom || !peers.isEmpty else { return }
+            && compacting.parts.first.map { $0.phase == .failed && $0.maySucceedLater } ?? false
+        guard mayRemake || !peers.isEmpty else { return }
         compacting.takeOverAt = now.advanced(
             byNanoseconds: log.settings.compactionReportNanoseconds)
         // Each in turn: the leader may lack them too.
-        let place = compacting.takeOvers % (peers.count + (lackedRoom ? 1 : 0))
+        let place = compacting.takeOvers % (peers.count + (mayRemake ? 1 : 0))
         compacting.takeOvers += 1
         guard place < peers.count else { return compacting.parts[0].phase = .waiting }
         let first = peers[place]

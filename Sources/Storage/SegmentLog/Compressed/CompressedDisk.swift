@@ -1,4 +1,6 @@
+package import Bytes
 import Compression
+import Crypto
 
 // Invariants:
 // - offsets and lengths are those of the uncompressed bytes, whichever way a segment is stored
@@ -32,9 +34,16 @@ package protocol StoredFiles: Disk, AnyObject {
 
     /// nil when there is no file of this name.
     func status(of name: String) throws(DiskError) -> FileStatus?
+
+    /// Drops a synced file from the page cache, so that the next read reaches the medium.
+    func dropCache(of name: String) throws(DiskError)
 }
 
 extension StoredFiles {
+    package func readBack(_ name: String) throws(DiskError) -> Digest? {
+        try CompressedDisk(self).readBack(name)
+    }
+
     /// Throws if writing `parts` could take of `reservedBytes`.
     package func checkReserve(writing parts: [[UInt8]], to name: String) throws(DiskError) {
         guard reservedBytes > 0 else { return }
@@ -135,6 +144,26 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
         let bytes = try read(file, offset, count, &isDamaged)
         if isDamaged { throw DiskError(operation: "read", file: name, code: DiskError.inputOutput) }
         return bytes
+    }
+
+    package func readBack(_ name: String) throws(DiskError) -> Digest? {
+        try files.dropCache(of: name)
+        guard let status = try files.status(of: name) else { return nil }
+        let compressed = try layout(of: name, status).0.map { file(name, $0, status) }
+        guard try compressed?.tableDamage() == nil else { return nil }
+        let byteCount = compressed?.byteCount ?? status.byteCount
+        var hasher = ChunkHasher()
+        for number in 0..<ChunkDigests.chunkCount(of: byteCount) {
+            let range = ChunkDigests.range(of: number, byteCount: byteCount)
+            let chunk =
+                if let compressed { try compressed.chunk(number) } else {
+                    try Optional(
+                        files.readAroundBadBlocks(name, at: range.lowerBound, count: range.count))
+                }
+            guard let chunk else { return nil }
+            hasher.update(chunk.span, in: chunk.indices)
+        }
+        return hasher.finish().root(SHA256())
     }
 
     private func read(

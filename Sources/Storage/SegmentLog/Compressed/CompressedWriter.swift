@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 import Compression
 
 /// Writes the compressed form of a segment to a temporary file, which then takes the segment's name.
@@ -66,6 +66,15 @@ package struct CompressedWriter<D: Disk> {
     package func commit() throws(DiskError) {
         try disk.sync([temporary])
         try disk.rename(temporary, to: file)
+    }
+
+    /// Like `commit`, for a file that replaces the only copy: first it is read back. If it lacks the
+    /// segment's `digest`, nothing is replaced, and the result is false.
+    package func commit(ifItHas digest: Digest) throws(DiskError) -> Bool {
+        try disk.sync([temporary])
+        guard try disk.readBack(temporary) == digest else { return false }
+        try disk.rename(temporary, to: file)
+        return true
     }
 
     private mutating func compressPending() {

@@ -8,11 +8,14 @@ package enum CompressionOutcome: Equatable, Sendable {
     /// It is missing, unreadable or has another digest, and was left as it is.
     case damaged
     case noSpace
+    /// The compressed file came back wrong from the disk. It is removed, and the segment is as it was.
+    case miswritten
 }
 
 /// Replaces the file of an archived segment by its compressed form.
 ///
-/// Only bytes that have the manifest's digest are compressed.
+/// Only bytes that have the manifest's digest are compressed, and the result replaces them only if the
+/// disk returns it with that digest.
 package struct SegmentCompression<D: Disk> {
     private let disk: D
     private let segment: SegmentDescriptor
@@ -64,7 +67,6 @@ package struct SegmentCompression<D: Disk> {
         if isNode, try disk.byteCount(of: FileName.compressionMark) == nil {
             try disk.create(FileName.compressionMark, byteCount: 0)
         }
-        try writer.commit()
-        return .stored(byteCount: stored)
+        return try writer.commit(ifItHas: segment.digest) ? .stored(byteCount: stored) : .miswritten
     }
 }

@@ -36,7 +36,7 @@ extension Simulation {
         case .rulesRaised: statistics.cover(.rulesRaised)
         case .diskLow(let isLow, free: _): statistics.cover(isLow ? .diskLow : .diskRoomAgain)
         case .yields, .leadsWithDisputedClock: break
-        case .serving, .followerNeedsInstall, .sealed, .compacted, .fetched, .damaged,
+        case .serving, .followerNeedsInstall, .sealed, .compacted, .fetched, .damaged, .miswritten,
             .peerRefused, .membersChange, .retired, .tooLong,
             .integrity, .logAhead, .logKeyDiffers, .treeDiffers:
             break

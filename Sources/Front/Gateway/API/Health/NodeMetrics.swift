@@ -114,7 +114,8 @@ enum NodeMetrics {
             UInt64(max(0, $0.care.lastScrub?.microseconds ?? 0)) / 1_000_000
         }
         text.metric(
-            "daybook_repair_chunks_total", "Chunks of 64 KiB that came from peers.",
+            "daybook_repair_chunks_total",
+            "Chunks of 64 KiB that came from peers, and new segments that were written wrong.",
             type: "counter"
         ) { $0.care.repairedChunks }
         text.metric(
