@@ -202,7 +202,7 @@ struct AppendTellingTests {
     }
 
     @Test func `patience ends after its time without progress, in growing pauses`() {
-        var patience = Patience(seconds: 10, now: 0)
+        var patience = Patience(seconds: 10)
         var now: UInt64 = 0
         var pauses: [UInt64] = []
         while let pause = patience.pause(now: now) {
@@ -211,14 +211,23 @@ struct AppendTellingTests {
         }
         #expect(pauses == [50, 100, 200, 400, 800, 1_600, 2_000, 2_000, 2_000, 850])
         #expect(now == 10_000_000_000)
-        patience.progress(now: now)
+        patience.progress()
         let (first, asked) = (
             patience.pause(now: now), patience.pause(now: now, retryAfterSeconds: 1)
         )
         #expect(first == 50_000_000)
         #expect(asked == 1_000_000_000)
-        var none = Patience(seconds: 0, now: 5)
+        var none = Patience(seconds: 0)
         let pause = none.pause(now: 5)
         #expect(pause == nil)
+    }
+
+    @Test func `the time that it takes to notice a failure uses up no patience`() {
+        var patience = Patience(seconds: 60)
+        for noticed: UInt64 in [61_000_000_000, 500_000_000_000] {
+            let pauses = [noticed, noticed + 60_000_000_000].map { patience.pause(now: $0) }
+            #expect(pauses == [50_000_000, nil])
+            patience.progress()
+        }
     }
 }

@@ -12,7 +12,7 @@ enum PromotionWait {
     static func send(
         _ request: HTTPRequest, for node: UInt64, by client: HTTPClient, seconds: UInt64
     ) throws(CommandFailure) -> [UInt8] {
-        var patience = Patience(seconds: seconds, now: Clock.monotonicNanoseconds())
+        var patience = Patience(seconds: seconds)
         var (leastLag, fetchedBytes, hasTold) = (UInt64.max, UInt64(0), false)
         while true {
             do throws(CommandFailure) {
@@ -23,7 +23,7 @@ enum PromotionWait {
                 let now = Clock.monotonicNanoseconds()
                 if let learner, learner.isReachable, let lag = learner.lagEntries {
                     let fetched = learner.storage.takeover?.fetchedBytes ?? 0
-                    if lag < leastLag || fetched != fetchedBytes { patience.progress(now: now) }
+                    if lag < leastLag || fetched != fetchedBytes { patience.progress() }
                     // The lag grows while the archive is copied.
                     (leastLag, fetchedBytes) = (fetched > 0 ? lag : min(lag, leastLag), fetched)
                 }

@@ -49,10 +49,8 @@ enum ErasureReceipt {
         var query = ReplayQuery()
         query.resource = "administration"
         query.from = search.events.min()
-        let patience = {
-            Patience(seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds())
-        }
-        var replay = ReplayRun(client: client, query: query, output: search, patience: patience())
+        let patience = Patience(seconds: Patience.standardSeconds)
+        var replay = ReplayRun(client: client, query: query, output: search, patience: patience)
         try replay.carryOut()
         guard let from = search.found.first, let end = search.found.last else {
             throw CommandFailure(
@@ -73,7 +71,7 @@ enum ErasureReceipt {
         query.omitsNames = true
         StandardStream.error.write("waiting for the erasure to be signed (up to a minute)\n")
         var download = ProofDownload(
-            client: client, request: query.request, path: path, patience: patience())
+            client: client, request: query.request, path: path, patience: patience)
         try download.carryOut()
     }
 

@@ -93,7 +93,7 @@ package enum ExportCommand {
             if query.isComplete { try ArchivePeriod.resolve(&query, try HTTPClient(arguments)) }
             var download = ProofDownload(
                 client: try HTTPClient(arguments), request: query.request, path: path,
-                patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
+                patience: Patience(seconds: wait))
             download.isComplete = query.isComplete
             if StandardStream.error.isTerminal {
                 StandardStream.error.write(
@@ -127,7 +127,7 @@ package enum ExportCommand {
         TypedTimeNote.print(arguments, client)
         var run = ReplayRun(
             client: client, query: query, output: files,
-            patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
+            patience: Patience(seconds: wait))
         try run.carryOut()
         HistoryHints(arguments).printMomentHints(isResultEmpty: !run.hasRows)
         return .done

@@ -112,7 +112,7 @@ struct ProofDownload {
                 guard byteCount > mostByteCount else { continue }
                 mostByteCount = byteCount
                 damage.noteProgress()
-                patience.progress(now: Clock.monotonicNanoseconds())
+                patience.progress()
             }
             try file.finish()
             eventCount = Self.eventCount(inTail: tail)

@@ -50,7 +50,7 @@ enum SpoolFlush {
     private static func send(
         _ sender: SpoolSender, _ client: JobClient, seconds: UInt64
     ) throws -> CommandFailure? {
-        var patience = Patience(seconds: seconds, now: Clock.monotonicNanoseconds())
+        var patience = Patience(seconds: seconds)
         while true {
             let before: Int = sender.sentCount
             do {
@@ -59,7 +59,7 @@ enum SpoolFlush {
                 return nil
             } catch let failure as CommandFailure {
                 let now: UInt64 = Clock.monotonicNanoseconds()
-                if sender.sentCount > before { patience.progress(now: now) }
+                if sender.sentCount > before { patience.progress() }
                 guard failure.code == .notReady, let pause = patience.pause(now: now) else {
                     return failure
                 }

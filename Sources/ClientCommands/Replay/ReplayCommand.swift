@@ -57,7 +57,6 @@ package enum ReplayCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let query = try ReplayQuery(arguments)
         arguments.warnOfEmptyPeriod()
-        let now = Clock.monotonicNanoseconds()
         let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let log: LogName? = try arguments.value("log").map { text throws(UsageError) in
             guard let name = LogName(text) else {
@@ -74,7 +73,7 @@ package enum ReplayCommand {
             } ?? OutputFile()
         var run = ReplayRun(
             client: client, query: query, output: output,
-            patience: Patience(seconds: wait, now: now))
+            patience: Patience(seconds: wait))
         try run.carryOut()
         return .done
     }
@@ -310,7 +309,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                     "the gateway names no log (release 0.2 or older), so these events may not be "
                         + "from the log \(log)")
             }
-            if query.isFollowing { patience.progress(now: Clock.monotonicNanoseconds()) }
+            if query.isFollowing { patience.progress() }
             while try client.readBody(into: &bytes, idleNanoseconds: idle) {
                 try printWhole(&bytes)
             }
@@ -353,7 +352,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         // Empty lines are keep-alives: the gateway is still searching.
         let signs = bytes.prefix { $0 == 0x0A }.count
         if signs > 0 {
-            patience.progress(now: Clock.monotonicNanoseconds())
+            patience.progress()
             damage.noteProgress()
         }
         bytes.removeFirst(signs)
@@ -388,7 +387,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             damage.noteProgress()
         }
         bytes.removeSubrange(0...feed)
-        patience.progress(now: Clock.monotonicNanoseconds())
+        patience.progress()
     }
 
     /// Parses the counts of removed revisions in an export's last line.

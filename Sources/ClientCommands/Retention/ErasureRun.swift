@@ -120,8 +120,7 @@ package struct ErasureRun {
     package static func send(
         _ request: HTTPRequest, retries: Bool, _ client: HTTPClient
     ) throws(CommandFailure) -> JSONAnswer {
-        var timeout = Patience(
-            seconds: retries ? Patience.standardSeconds : 0, now: Clock.monotonicNanoseconds())
+        var timeout = Patience(seconds: retries ? Patience.standardSeconds : 0)
         while true {
             do throws(CommandFailure) {
                 return try JSONAnswer(try client.answer(to: request))

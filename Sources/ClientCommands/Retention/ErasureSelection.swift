@@ -147,8 +147,7 @@ struct ErasureSelection {
         guard let listing else { return matches?.matched(within: nil) ?? matched }
         var replay: ReplayRun<MatchedRows> = ReplayRun(
             client: client, query: listing, output: MatchedRows(matched),
-            patience: Patience(
-                seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds()))
+            patience: Patience(seconds: Patience.standardSeconds))
         try replay.carryOut()
 
         return matches?.matched(within: matched) ?? matched

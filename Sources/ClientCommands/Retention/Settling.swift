@@ -86,7 +86,7 @@ enum Settling {
     static func wait(
         _ client: HTTPClient, until isDone: (ClusterState) -> Bool
     ) throws -> ClusterState {
-        var patience = Patience(seconds: patienceSeconds, now: Clock.monotonicNanoseconds())
+        var patience = Patience(seconds: patienceSeconds)
         var known: [UInt8] = []
         var isSilent = false
         var changedAt: UInt64 = Clock.monotonicNanoseconds()
@@ -110,7 +110,7 @@ enum Settling {
                 if state.progress != known {
                     known = state.progress
                     changedAt = Clock.monotonicNanoseconds()
-                    patience.progress(now: changedAt)
+                    patience.progress()
                 }
                 let damage = CompactionObstacles(status: state.view).damageWarning
                 let obstacles: String = nodes.obstacles + (damage.map { "; " + $0 } ?? "")

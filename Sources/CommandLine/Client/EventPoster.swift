@@ -43,8 +43,7 @@ package final class EventPoster {
     package let client: HTTPClient
     private let waitSeconds: UInt64
     private let idleNanoseconds: UInt64
-    /// The retry delays and deadline of the current outage; nil if there is none.
-    private var patience: Patience?
+    private var patience: Patience
     /// The number of consecutive transient errors from gateways.
     private var refusalCount: Int = 0
 
@@ -55,6 +54,7 @@ package final class EventPoster {
     ) {
         self.client = client
         self.waitSeconds = waitSeconds
+        patience = Patience(seconds: waitSeconds)
         self.idleNanoseconds = idleNanoseconds
     }
 
@@ -102,8 +102,7 @@ package final class EventPoster {
         throws
     {
         let now = Clock.monotonicNanoseconds()
-        patience = patience ?? Patience(seconds: waitSeconds, now: now)
-        guard let pause = patience?.pause(now: now, retryAfterSeconds: retryAfterSeconds) else {
+        guard let pause = patience.pause(now: now, retryAfterSeconds: retryAfterSeconds) else {
             noteProgress()
             throw CommandFailure(
                 .notReady,
@@ -113,7 +112,10 @@ package final class EventPoster {
         client.pause(nanoseconds: pause)
     }
 
-    private func noteProgress() { (patience, refusalCount) = (nil, 0) }
+    private func noteProgress() {
+        patience.progress()
+        refusalCount = 0
+    }
 
     private func pause(after refusal: ServiceRefusal, notice: Notice) throws {
         refusalCount += 1

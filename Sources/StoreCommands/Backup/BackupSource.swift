@@ -284,7 +284,7 @@ struct BackupSource {
 
     /// Again while nobody answers, as long as patience lasts.
     private func repeating(_ work: () throws -> [UInt8]) throws -> [UInt8] {
-        var patience = Patience(seconds: patienceSeconds, now: Clock.monotonicNanoseconds())
+        var patience = Patience(seconds: patienceSeconds)
         while true {
             let reason: CommandFailure
             do {

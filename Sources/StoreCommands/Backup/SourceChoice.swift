@@ -23,7 +23,7 @@ struct SourceChoice {
     init(_ source: BackupSource, through sealed: UInt64) {
         self.source = source
         self.sealed = sealed
-        patience = Patience(seconds: source.patienceSeconds, now: Clock.monotonicNanoseconds())
+        patience = Patience(seconds: source.patienceSeconds)
     }
 
     /// nil if only `excluded` nodes are reachable.
@@ -58,7 +58,7 @@ struct SourceChoice {
 
     /// Chunks have come: the time for retries begins anew.
     mutating func advanced() {
-        patience.progress(now: Clock.monotonicNanoseconds())
+        patience.progress()
         changesWithoutProgress = 0
     }
 
