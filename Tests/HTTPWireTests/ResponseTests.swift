@@ -87,6 +87,26 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `a stream without chunks resets its connection until its last byte is written`(
+        isTaken: Bool
+    ) {
+        var connection = waiting("GET / HTTP/1.0⏎⏎")
+        #expect(connection.resetsAtClose == false)
+        connection.beginStream(status: 200, contentType: "text/plain", now: 0)
+        connection.didWrite(connection.pendingOutput, now: 0)
+        #expect(connection.resetsAtClose == true)
+        chunk("rest", &connection)
+        connection.endStream(now: 0)
+        #expect(connection.resetsAtClose == true)
+        if isTaken {
+            connection.didWrite(connection.pendingOutput, now: 0)
+        } else {
+            #expect(connection.expire(now: HTTPLimits.writeTime) == .closed)
+        }
+        #expect(connection.resetsAtClose == !isTaken && connection.shouldEndOutput == isTaken)
+    }
+
     @Test func `the last response says that it is`() {
         var connection = waiting(last)
         respond(404, "x", &connection)

@@ -316,13 +316,13 @@ package final class HTTPClient {
                         "\(connection.endpoint.authority): TLS: \(failure)",
                         causes: [.tls(failure.kind)])
                 }
-                do throws(HTTPResponseDefect) {
-                    _ = try connection.reader.endOfStream()
-                    return false
-                } catch {
+                // A response without chunks or length is whole only if its connection ends in order.
+                let isBroken: Bool = connection.isInBody && connection.socket.wasReset
+                guard !isBroken, (try? connection.reader.endOfStream()) != nil else {
                     throw .lost(
                         "the connection was closed in the middle of an answer", cause: .closed)
                 }
+                return false
             }
         }
     }

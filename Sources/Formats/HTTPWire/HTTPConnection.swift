@@ -43,6 +43,13 @@ package struct HTTPConnection: ~Copyable, Sendable {
         case closed
     }
 
+    /// The progress of a stream whose end the client learns only from the end of the connection.
+    enum UnframedStream: Sendable {
+        case open
+        /// Its last bytes wait in the output.
+        case ended
+    }
+
     /// What was received; ranges of the head and of the body count in it.
     package internal(set) var bytes: [UInt8] = []
     /// The current request, from `.head` to the end of its response.
@@ -89,8 +96,8 @@ package struct HTTPConnection: ~Copyable, Sendable {
     var hasProbed = false
     /// Whether the response that is being streamed is the connection's last one.
     var isLastResponse = false
-    /// Whether an answer was broken off that only the connection's end would have ended.
-    var isCutShort = false
+    /// nil unless a stream without chunks or length has bytes that are not written yet.
+    var unframedStream: UnframedStream?
     /// Whether the stream's bytes are sent as chunks, and whether they are sent at all.
     var isStreamChunked = false
     var isStreamBodiless = false
@@ -117,11 +124,14 @@ package struct HTTPConnection: ~Copyable, Sendable {
     }
 
     /// Whether all output is written and none will follow: the driver shuts its side down, so that
-    /// the peer sees the end while what it still sends is dropped. Not behind an answer that was cut short:
-    /// TLS would tell that it is whole (RFC 9112 section 9.8).
+    /// the peer sees the end while what it still sends is dropped. Never while `resetsAtClose`.
     package var shouldEndOutput: Bool {
-        pendingOutput == 0 && (phase == .drain || phase == .closed) && !isCutShort
+        pendingOutput == 0 && (phase == .drain || phase == .closed) && !resetsAtClose
     }
+
+    /// Whether closing the socket must reset the connection, even if the process dies. An orderly end
+    /// would tell the client that it has the whole response (RFC 9112 sections 8 and 9.8).
+    package var resetsAtClose: Bool { unframedStream != nil }
 
     /// Whether `advance` has something to do now that output was written.
     package var canGoOn: Bool { isHeldBack && pendingOutput <= HTTPLimits.pendingOutputBytes }
@@ -188,6 +198,7 @@ package struct HTTPConnection: ~Copyable, Sendable {
     package mutating func didWrite(_ count: Int, now: Nanoseconds) {
         if count > 0 { outputSince = now }
         output.removeFirst(count, keptCapacity: HTTPLimits.keptCapacity)
+        if unframedStream == .ended, pendingOutput == 0 { unframedStream = nil }
     }
 
     /// Hands over the buffer with the body of the request that is there, and where in it that is: a long

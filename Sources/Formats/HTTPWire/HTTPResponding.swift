@@ -95,9 +95,10 @@ extension HTTPConnection {
         precondition(phase == .response, "a stream in \(phase)")
         isStreamBodiless = head.method == .head
         isStreamChunked = head.minorVersion == 1 && length == nil
+        let endsWithConnection = !isStreamChunked && length == nil
+        if endsWithConnection { unframedStream = .open }
         isLastResponse = beginResponse(
-            status, contentType, extraHeaders, mustClose: !isStreamChunked && length == nil,
-            now: now)
+            status, contentType, extraHeaders, mustClose: endsWithConnection, now: now)
         if let length { appendLength(length, now: now) }
         if isStreamChunked { append("Transfer-Encoding: chunked\r\n", now: now) }
         append("\r\n", now: now)
@@ -125,13 +126,14 @@ extension HTTPConnection {
     package mutating func endStream(now: Nanoseconds) {
         precondition(phase == .stream, "the end of a stream in \(phase)")
         if isStreamChunked, !isStreamBodiless { append("0\r\n\r\n", now: now) }
+        if unframedStream == .open { unframedStream = pendingOutput > 0 ? .ended : nil }
         finishResponse(isLast: isLastResponse || closesAfterResponse, unread: 0, now: now)
     }
 
-    /// Ends the connection without the last chunk, so that the client knows that it has not all.
+    /// Ends the connection without the last chunk, or with a reset, so that the client knows that it has
+    /// not all.
     package mutating func abortStream(now: Nanoseconds) {
         precondition(phase == .stream, "the abortion of a stream in \(phase)")
-        isCutShort = !isStreamChunked
         drain(0, now: now)
     }
 

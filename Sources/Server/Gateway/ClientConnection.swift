@@ -74,6 +74,8 @@ final class ClientConnection {
     private var poller: Poller
     private var interest = Interest.read
     private var hasEndedOutput = false
+    /// The socket's setting, which follows `HTTPConnection.resetsAtClose`.
+    private var resetsAtClose: Bool = false
 
     /// Is watched by `poller` from now on.
     init(
@@ -136,6 +138,7 @@ final class ClientConnection {
     /// connection is over.
     func flush(_ poller: Poller, now: Instant) throws(SystemError) -> Bool {
         var isBlocked = false
+        try updateReset()
         while http.pendingOutput > 0, !isBlocked {
             switch try socket.write(http.output.first, from: http.output.start) {
             case .count(let count): http.didWrite(count, now: now.nanoseconds)
@@ -143,6 +146,7 @@ final class ClientConnection {
             case .closed: return false
             }
         }
+        try updateReset()
         // Before it is closed, too: TLS tells the peer that this is the end (RFC 8446 section 6.1).
         if http.shouldEndOutput, !hasEndedOutput {
             hasEndedOutput = true
@@ -160,6 +164,12 @@ final class ClientConnection {
         }
         interest = wanted
         return true
+    }
+
+    private func updateReset() throws(SystemError) {
+        guard resetsAtClose != http.resetsAtClose else { return }
+        resetsAtClose.toggle()
+        try socket.resetAtClose(resetsAtClose)
     }
 
     /// Is watched no more.

@@ -97,6 +97,11 @@ int daybook_unacknowledged_bytes(int descriptor) {
     return ioctl(descriptor, SIOCOUTQ, &count) < 0 ? -errno : count;
 }
 
+int daybook_reset_at_close(int descriptor, int is_on) {
+    struct linger linger = {.l_onoff = is_on, .l_linger = 0};
+    return setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &linger, sizeof linger) < 0 ? -errno : 0;
+}
+
 int daybook_limit_silence(int descriptor, unsigned milliseconds) {
     return setsockopt(
                descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds, sizeof milliseconds) < 0

@@ -209,6 +209,15 @@ package struct StreamSocket: ~Copyable, Sendable {
         _ = daybook_limit_silence(descriptor.number, milliseconds)
     }
 
+    /// Sets whether closing the socket, or the end of the process, resets the connection.
+    package func resetAtClose(_ isOn: Bool) throws(SystemError) {
+        _ = try checked(daybook_reset_at_close(descriptor.number, isOn ? 1 : 0), "setsockopt")
+    }
+
+    /// Whether a read that returned `closed` met a reset or a timeout, and not the peer's orderly end.
+    /// Valid only while this end has not shut down its own direction.
+    package var wasReset: Bool { daybook_connection_is_over(descriptor.number) == 1 }
+
     /// Tells the peer that nothing more will be sent. False when it is gone already.
     @discardableResult
     package func shutdownWrite() throws(SystemError) -> Bool {

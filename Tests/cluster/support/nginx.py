@@ -34,10 +34,12 @@ def responds(port: int, prefix: str) -> bool:
 
 
 @contextlib.contextmanager
-def nginx(directory: Path, port: int, gateway: int, under_sub_path: bool = False) -> Iterator[None]:
-    """Forwards `port`, or only its path /daybook/, to a ready gateway's port."""
+def nginx(
+    directory: Path, port: int, gateway: int, under_sub_path: bool = False, settings: str | None = None
+) -> Iterator[None]:
+    """Forwards `port`, or only its path /daybook/, to a ready gateway's port. `settings` replace the guide's."""
     location = guide("location /daybook/", "load-balancer") if under_sub_path else ROOT_LOCATION
-    settings = guide("proxy_http_version", "load-balancer")
+    settings = settings or guide("proxy_http_version", "load-balancer")
     path = directory / "nginx.conf"
     values = {"directory": directory, "port": port, "gateway": gateway, "settings": settings}
     path.write_text(CONFIGURATION.format(location=location, **values))

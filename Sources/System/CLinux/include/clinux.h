@@ -81,6 +81,8 @@ int daybook_shutdown_write(int descriptor);
 int daybook_connection_is_over(int descriptor);
 /// Bytes that were written and that the peer has not acknowledged yet (SIOCOUTQ).
 int daybook_unacknowledged_bytes(int descriptor);
+/// Sets whether closing the socket drops unsent bytes and resets the connection (SO_LINGER).
+int daybook_reset_at_close(int descriptor, int is_on);
 /// Ends the connection once sent bytes are unacknowledged for so long (TCP_USER_TIMEOUT).
 int daybook_limit_silence(int descriptor, unsigned milliseconds);
 /// Writes "host:port" (numeric, IPv6 in brackets) of this end or of the peer. An IPv4 client of an
