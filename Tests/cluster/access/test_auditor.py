@@ -125,6 +125,24 @@ class TestAuditor:
         assert server.call("GET", "/v1/self", token=session)["may_export_complete"]
         assert "reach all" in server.run("can", "all@example.com", "administration/replay").stdout
 
+    def test_a_cluster_auditor_sees_who_acted_in_every_application(self, server, auditor):
+        session = log_in(server, "all", "*")
+        authors = {f"{slug}-boss": new_session(server, f"{slug}-boss", f"{slug}/administrator") for slug in ("shop", "payroll")}
+        create_user(server, "root", cluster_administrator=True)
+        authors["root"] = log_in(server, "root", "shop")
+        for name, author in authors.items():
+            api(server, "tokens/create", author, application=name.split("-")[0].replace("root", "shop"))
+        api(server, "users/update", id="payroll-boss@example.com", access="none")
+        rows = server.replay("resource=administration", session)
+        for name, author in authors.items():
+            (row,) = (row for row in rows if row["written_by"].startswith(author.split("_")[2]) and row["action"] == "tokens/create")
+            user = api(server, "users/read", session, id=row["written_by"].split("/")[1])
+            assert row["written_by_name"] == user["email"] == f"{name}@example.com"
+        assert "reach all" in server.run("can", "all@example.com", "users/read").stdout
+        for route, body in (("users/index", {}), ("tokens/index", {}), ("users/update", {"id": user["id"], "phone": "1"})):
+            assert server.ask("POST", f"/api/v1/{route}", body, session).status == 403
+        assert server.ask("POST", "/api/v1/users/read", {"email": "payroll-boss@example.com"}, auditor).status == 400
+
     def test_only_a_cluster_administrator_gives_the_cluster_level(self, server, auditor):
         api(server, "roles/create", application="shop", slug="almighty", permissions=["*"], reach="all")
         wide = new_session(server, "almighty", "shop/almighty")

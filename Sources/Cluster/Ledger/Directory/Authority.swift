@@ -15,6 +15,8 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
     /// The subset of `permissions` that covers the events of all applications.
     package let reaching: [String]
     package let isOfCluster: Bool
+    /// Whether it comes from the role of a cluster auditor.
+    fileprivate var auditsCluster: Bool = false
 
     package init(
         id: TokenID, kind: TokenKind, user: UserID?, application: String, permissions: [String],
@@ -34,6 +36,12 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
         guard permits(resource, action) else { return nil }
         let isWide = Permission.covers(reaching, resource, action, ofCluster: isOfCluster)
         return isWide ? .all : .own
+    }
+
+    /// Whether a permission on users, tokens or roles covers those of all applications. A stored role's
+    /// reach does not widen these, but a cluster auditor has to identify the author of every change.
+    package func coversDirectory(_ resource: String, _ action: String) -> Bool {
+        isOfCluster || auditsCluster && (resource, action) == ("users", "read")
     }
 
     /// Whether it may do what touches all applications. An application's administrator may not.
@@ -144,11 +152,13 @@ extension Directory {
     package func authority(
         of roles: [RoleRow], with id: TokenID, user: UserID?, application: String
     ) -> Authority {
-        Authority(
+        var authority = Authority(
             id: id, kind: .session, user: user, application: application,
             permissions: roles.flatMap(\.permissions),
             reaching: roles.filter { $0.reach == .all }.flatMap(\.permissions),
             isOfCluster: !knowsOwners)
+        authority.auditsCluster = roles.contains { $0.slug == AuditorRole.clusterSlug }
+        return authority
     }
 
     /// The user who made the token, or the token that made it, and so on; nil if that user is deleted.

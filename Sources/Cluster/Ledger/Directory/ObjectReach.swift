@@ -1,7 +1,7 @@
 package import Records
 
 // Invariants:
-// - Only `ObjectReach.covers` decides whether a stored object is within a credential's reach.
+// - Only `ObjectReach.covers` and `Authority.coversDirectory` decide what a credential reaches.
 // - The leader asks it for every change of the directory, and a gateway for every object that a path
 //   names, before the route's handler runs.
 

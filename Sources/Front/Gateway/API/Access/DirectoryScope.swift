@@ -16,7 +16,9 @@ enum DirectoryScope {
     init(
         of reader: Authority, _ resource: String, _ action: String, _ state: GatewayState
     ) {
-        guard let directory = state.directory, directory.knowsOwners, !reader.isOfCluster else {
+        guard let directory = state.directory, directory.knowsOwners,
+            !reader.coversDirectory(resource, action)
+        else {
             self = .cluster
             return
         }

@@ -41,7 +41,8 @@ enum PermittedReach: String {
         case .limitsEvents:
             return authority.reach(permission.resource, permission.action) == .all ? .all : .own
         case .needsAll, .alwaysAll: return .all
-        case .alwaysOwn: return authority.isOfCluster ? .all : .own
+        case .alwaysOwn:
+            return authority.coversDirectory(permission.resource, permission.action) ? .all : .own
         }
     }
 
