@@ -230,7 +230,7 @@ struct EventAccessTests {
         func shows(_ reader: String, _ gateway: TestGateway) -> Bool? {
             var gateway = gateway
             guard
-                case .clusterStatus(let shows, _, _) = gateway.admit(
+                case .clusterStatus(let shows, _, _, _) = gateway.admit(
                     .get("/v1/cluster", bearer: reader)
                 ).admission
             else { return nil }

@@ -140,7 +140,7 @@ import Testing
         }
         func told(_ reader: String) -> [String]? {
             let request = TestRequest.get("/v1/cluster", bearer: reader)
-            guard case .clusterStatus(_, _, let doubts) = gateway.admit(request).admission else {
+            guard case .clusterStatus(_, _, let doubts, _) = gateway.admit(request).admission else {
                 return nil
             }
             return doubts.map(\.doubt.application)

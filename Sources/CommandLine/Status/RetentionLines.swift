@@ -39,6 +39,11 @@ package enum RetentionLines {
     }
 
     package static func summary(_ retention: RetentionView) -> String {
+        if let own = retention.ownPeriod {
+            let period =
+                ", with a period of \(Counted.text(own.days, "day")) for \(own.application)"
+            return summary(retention.schedule, periods: period)
+        }
         let count = retention.periodCount
         let periods = ", with \(Counted.text(count, "shorter period")) (`daybook retention show`)"
         return summary(retention.schedule, periods: count > 0 ? periods : "")

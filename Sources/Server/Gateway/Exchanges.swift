@@ -205,8 +205,10 @@ extension GatewayServer {
             }
             begin(.cluster, connection)
             cluster.fetch(item, from: node, exchange: connection.exchangeID, now: now)
-        case .clusterStatus(let showsAddresses, let tellsAccess, let warnings):
-            respond(clusterAnswer(showsAddresses, tellsAccess, warnings), on: connection, now: now)
+        case .clusterStatus(let showsAddresses, let tellsAccess, let warnings, let application):
+            let response = clusterAnswer(
+                showsAddresses, tellsAccess, warnings, periodOf: application)
+            respond(response, on: connection, now: now)
         case .withStatus(let showsAddresses, let response):
             respond(response(status(showsAddresses)), on: connection, now: now)
         case .targets(let reader):

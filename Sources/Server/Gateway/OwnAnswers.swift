@@ -10,10 +10,14 @@ import Records
 
 extension GatewayServer {
     func clusterAnswer(
-        _ showsAddresses: Bool, _ tellsAccess: Bool, _ warnings: [ReportedWarning]
+        _ showsAddresses: Bool, _ tellsAccess: Bool, _ warnings: [ReportedWarning],
+        periodOf application: String? = nil
     ) -> Response {
-        let examination = ClusterExamination(
-            status(showsAddresses, tellsAccess, warnings), now: Self.wall)
+        var view = status(showsAddresses, tellsAccess, warnings)
+        view.retention?.ownPeriod = application.flatMap {
+            RetentionStatusEncoder.period(of: $0, in: leaderStatus?.retention)
+        }
+        let examination = ClusterExamination(view, now: Self.wall)
         return Response(
             status: 200, contentType: "application/json; charset=utf-8",
             body: examination.response.json,

@@ -133,7 +133,7 @@ struct AccessGateway {
             case .readLog(let period as PeriodPlan): return Self.reached(period.replay.slice.filter)
             case .readLog(let search as SearchRun): return Self.reached(search.filter)
             case .readLog(let past as MomentSearch<SearchRun>): admission = .readLog(past.reader)
-            case .clusterStatus(let showsAddresses, let tellsAccess, _):
+            case .clusterStatus(let showsAddresses, let tellsAccess, _, _):
                 return Self.success + (showsAddresses ? ", with addresses" : "")
                     + (tellsAccess ? " and who reaches what" : "")
             case .cluster, .fetch, .readLog, .withStatus, .live, .ready, .metrics, .targets:

@@ -245,3 +245,14 @@ def test_the_runs_of_an_idle_store_expire_their_own_entries(cluster):
     (early_bytes, early_count), _, (late_bytes, late_count) = peak(6), peak(4), peak(6)
     assert late_count <= early_count, f"{early_count} segments became {late_count}"
     assert late_bytes <= 1.2 * early_bytes, f"{early_bytes} bytes became {late_bytes}"
+
+
+def test_the_status_shows_an_application_its_own_period(start_cluster):
+    server = start_cluster(serve=True)
+    server.run("retention", "set", "--policy", "expire:400", "--period", "planox2:30", "--confirm")
+    until(lambda: server.status()["retention"]["period_count"] == 1, 60, "the gateway knows the setting")
+    assert "1 shorter period (`daybook retention show`)" in server.run("status", code=None).stdout
+    for own, days, other in (("planox2", 30, "planoorder"), ("planoorder", 400, "planox2")):
+        token = server.call("POST", "/api/v1/tokens/create", {"application": own})["data"]["token"]
+        said = server.run("status", token=token, code=None).stdout
+        assert f"a period of {days} days for {own}" in said and other not in said and "retention show" not in said

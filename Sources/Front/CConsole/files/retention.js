@@ -55,11 +55,11 @@ async function render(activity, signal) {
 
 /** @param {Row} schedule @param {Row} cluster */
 function describeSchedule(schedule, cluster) {
-  const { source, policy, next_run_at: next, suspended_by: suspendedBy, period_count: periodCount } = schedule;
+  const { source, policy, next_run_at: next, suspended_by: suspendedBy, period_count: periodCount, own_period: own } = schedule;
   const isPaused = cluster.retention_paused;
   const oldest = cluster.retention?.oldest_event;
   const differing = source === "setting" ? [] : /** @type {Row[]} */ (cluster.nodes).filter((node) => node.retention && scheduleText(node.retention) !== scheduleText(schedule));
-  return [make("p", null, scheduleText(schedule), periodCount > 0 && ` Shorter periods apply to ${plural(periodCount, "application")}.`),
+  return [make("p", null, scheduleText(schedule), own ? ` For ${own.application} the period is ${plural(own.days, "day")}.` : periodCount > 0 && ` Shorter periods apply to ${plural(periodCount, "application")}.`),
     make("p", { class: "soft" }, source === "flags" && policy && "This is set in the server's start options. ", next && `The next compaction is on ${whole(next)}. `, policy && oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
     notes([suspendedBy === "restore" && "Nothing is removed since a backup was restored. Add any holds that are missing, then use “Set how long” to resume.",
       suspendedBy === "upgrade" && "Old events are not deleted until you run `daybook upgrade finish`.",

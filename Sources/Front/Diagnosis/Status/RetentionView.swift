@@ -51,8 +51,23 @@ package struct RetentionView: StatusObject {
         }
     }
 
+    /// The days after which the policy applies to the events of the reader's application.
+    package struct OwnPeriod: StatusObject {
+        package var application: String = ""
+        package var days: UInt64 = 0
+
+        package init() {}
+
+        package mutating func code(_ coder: inout some StatusCoder) {
+            coder.member("application", &application)
+            coder.member("days", &days)
+        }
+    }
+
     package var schedule: Schedule = .init()
     package var periodCount: UInt64 = 0
+    /// Set if applications have periods of their own, and the reader may not list them.
+    package var ownPeriod: OwnPeriod?
     package var segmentsToRecord: UInt64 = 0
     package var oldestPendingErasure: UInt64?
     /// nil while it is not known; `.some(nil)` if there are no events.
@@ -63,6 +78,7 @@ package struct RetentionView: StatusObject {
     package mutating func code(_ coder: inout some StatusCoder) {
         schedule.code(&coder)
         coder.member("period_count", &periodCount)
+        coder.optional("own_period", &ownPeriod)
         coder.member("segments_to_record", &segmentsToRecord)
         coder.optional("oldest_pending_erasure", &oldestPendingErasure)
         coder.optional("oldest_event", &oldestEvent)

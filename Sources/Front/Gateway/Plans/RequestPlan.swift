@@ -34,7 +34,9 @@ package enum RequestPlan: Sendable {
     /// Fetch part of a node's files. If the node is nil, any node may respond.
     case fetch(FetchItem, NodeID?)
     /// Respond with the cluster's status. `tellsAccess`: include the summary of `AccessStatus`.
-    case clusterStatus(showsAddresses: Bool, tellsAccess: Bool, warnings: [ReportedWarning])
+    /// `periodOf`: include this application's retention period.
+    case clusterStatus(
+        showsAddresses: Bool, tellsAccess: Bool, warnings: [ReportedWarning], periodOf: String?)
     /// Pass the cluster's status to the closure, and send the response that it returns.
     case withStatus(showsAddresses: Bool, @Sendable (ClusterView) -> Response)
     /// Respond with the targets to which this gateway can send messages.

@@ -17,9 +17,12 @@ enum ClusterRoutes {
         let authority: Authority = request.credential.authority
         let showsAddresses: Bool =
             !state.knowsOwners || authority.mayAdminister && authority.permits("members", "index")
+        // Whoever may read the retention setting sees all periods there.
+        let seesPeriods: Bool = authority.mayAdminister && authority.permits("compactions", "index")
         return .clusterStatus(
             showsAddresses: showsAddresses, tellsAccess: authority.administersCluster,
-            warnings: features.warnings.reported(to: request.credential, state))
+            warnings: features.warnings.reported(to: request.credential, state),
+            periodOf: seesPeriods ? nil : authority.application)
     }
 
     static let readSettings: Route = .init(

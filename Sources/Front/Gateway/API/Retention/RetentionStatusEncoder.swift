@@ -1,9 +1,9 @@
-import Diagnosis
-import PeerWire
+package import Diagnosis
+package import PeerWire
 import Records
 
 /// The `retention` members of `GET /v1/cluster`, and the response of `GET /v1/retention`.
-enum RetentionStatusEncoder {
+package enum RetentionStatusEncoder {
     static func response(_ schedule: RetentionStatus.Schedule?) -> Response {
         var view = RetentionSettingView()
         view.schedule = scheduleView(schedule)
@@ -28,6 +28,20 @@ enum RetentionStatusEncoder {
             view.oldestEvent = event
         }
         return view
+    }
+
+    /// The period that applies to one application; nil if no application has one of its own.
+    package static func period(of application: String, in status: RetentionStatus?)
+        -> RetentionView.OwnPeriod?
+    {
+        guard let order = status?.schedule?.order, !order.applications.isEmpty, !application.isEmpty
+        else { return nil }
+        let own = order.applications.first { $0.slug == application }
+        var period = RetentionView.OwnPeriod()
+        period.application = application
+        period.days =
+            (own?.microseconds ?? order.keptMicroseconds) / CompactionOrder.dayMicroseconds
+        return period
     }
 
     static func nodeView(_ status: RetentionStatus) -> NodeRetentionView {
