@@ -170,11 +170,23 @@ import Testing
         #expect(coding(for: accepted) == expected)
     }
 
-    private func coding(for accepted: String) -> ContentCoding? {
+    @Test(
+        arguments: [
+            ("gzip, deflate, br, zstd", .gzip), ("zstd, *", .gzip), ("zstd", .zstd),
+            ("gzip;q=0.5, zstd", .zstd), ("identity", nil),
+        ] as [(String, ContentCoding?)])
+    func `a stream that waits for events keeps gzip at equal weights`(
+        accepted: String, expected: ContentCoding?
+    ) {
+        #expect(coding(for: accepted, waitsForEvents: true) == expected)
+    }
+
+    private func coding(for accepted: String, waitsForEvents: Bool = false) -> ContentCoding? {
         var request = TestRequest.get("/v1/cluster")
         request.headers.append(("Accept-Encoding", accepted))
         let connection = Self.connection(request)
-        return ContentCoding.preferred(connection.head, connection.bytes.span)
+        return ContentCoding.preferred(
+            connection.head, connection.bytes.span, waitsForEvents: waitsForEvents)
     }
 
     @Test func `an answer with a token in it is never packed`() throws {

@@ -92,7 +92,7 @@ extension GatewayServer {
     private func beginStream(_ head: StreamHead, _ connection: ClientConnection, now: Instant) {
         var headers: [(StaticString, String)] = head.headers
         if let index = head.codingIndex {
-            connection.compressor = compressor(for: connection)
+            connection.compressor = compressor(for: connection, waitsForEvents: head.waitsForEvents)
             headers.insert(contentsOf: codingHeaders(connection.compressor), at: index)
         }
         beginStream(connection, as: head.contentType, headers, now: now)

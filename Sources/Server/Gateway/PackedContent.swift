@@ -37,11 +37,13 @@ extension GatewayServer {
 
     /// A compressor for the current response; nil if the client accepts no coding or is not
     /// authenticated, or if connections already hold too much memory.
-    func compressor(for connection: ClientConnection) -> (any StreamCompressor)? {
+    func compressor(
+        for connection: ClientConnection, waitsForEvents: Bool = false
+    ) -> (any StreamCompressor)? {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         guard connection.isIdentified, head.minorVersion == 1, connection.http.canStream,
             heldBytes < configuration.memory.packingBytes,
-            let coding = ContentCoding.preferred(head, bytes.span)
+            let coding = ContentCoding.preferred(head, bytes.span, waitsForEvents: waitsForEvents)
         else { return nil }
         // Higher levels make a tenth less of events, in twice the time.
         return coding == .zstd ? ZstandardStream() : Deflation(level: 1, isSmall: true)

@@ -22,7 +22,12 @@ package enum ContentCoding: Sendable {
 
     /// The coding that the client prefers for its response (RFC 9110 section 12.5.3); nil for none.
     /// `*` means gzip, because a client that sends it may not know zstd.
-    package static func preferred(_ head: HTTPHead, _ bytes: Span<UInt8>) -> ContentCoding? {
+    ///
+    /// At equal weights zstd wins, except for a stream that waits for new events: Bun 1.3 holds back
+    /// the newest rows of a zstd stream until more arrive.
+    package static func preferred(
+        _ head: HTTPHead, _ bytes: Span<UInt8>, waitsForEvents: Bool = false
+    ) -> ContentCoding? {
         var (gzip, zstd, identity, other): (Double?, Double?, Double?, Double?)
         for member in head.list("accept-encoding", in: bytes) {
             let parts = member.split(separator: ";").map { $0.filter { $0 != " " && $0 != "\t" } }
@@ -37,7 +42,11 @@ package enum ContentCoding: Sendable {
             }
         }
         let weight = gzip ?? other ?? 0
-        if let zstd, zstd > 0, zstd >= max(weight, identity ?? 0) { return .zstd }
+        if let zstd, zstd > 0, zstd >= identity ?? 0,
+            waitsForEvents ? zstd > weight : zstd >= weight
+        {
+            return .zstd
+        }
         return weight > 0 && weight >= identity ?? 0 ? .gzip : nil
     }
 

@@ -53,6 +53,8 @@ package struct StreamHead: Sendable {
     package let headers: [(StaticString, String)]
     /// The index in `headers` at which to insert compression headers; nil to disable compression.
     package let codingIndex: Int?
+    /// Whether the stream stays open for events that are not recorded yet.
+    package var waitsForEvents: Bool = false
 }
 
 extension StreamHead {

@@ -290,7 +290,8 @@ package struct Replay: GatewayReader {
         if cursor.range.filter.wantsRemovals { headers.append(RemovalsParameter.header) }
         if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
         let stream = StreamHead(
-            contentType: output.form.contentType, headers: headers, codingIndex: stale.count)
+            contentType: output.form.contentType, headers: headers, codingIndex: stale.count,
+            waitsForEvents: follows)
         actions.append(.begin(stream))
     }
 
