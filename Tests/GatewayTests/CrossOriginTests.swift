@@ -29,20 +29,23 @@ import Testing
         #expect(CrossOrigin.allowed(without.head, without.bytes.span, by: Self.origins) == nil)
     }
 
-    @Test func `a preflight is answered with what the path takes`() throws {
+    @Test func `a preflight is allowed what it asks for, on any path`() throws {
         func preflight(
             _ method: String, _ path: String,
             _ headers: [String] = ["Access-Control-Request-Method: POST"]
         ) -> Response? {
             let connection = head(method, path, headers)
-            return CrossOrigin.preflight(connection.head, connection.bytes.span, .standard)
+            return CrossOrigin.preflight(connection.head, connection.bytes.span)
         }
         let answer = try #require(preflight("OPTIONS", "/api/v1/audit_events_fmp/create"))
         #expect(answer.status == 204)
         #expect(
             answer.headers.map { "\($0.0): \($0.1)" }.first == "Access-Control-Allow-Methods: POST")
-        #expect(preflight("OPTIONS", "/v1/events")?.headers.first?.1 == "POST, GET, HEAD, OPTIONS")
-        #expect(preflight("OPTIONS", "/api/v1/nothing/create") == nil)
+        let asked = [
+            "Access-Control-Request-Method: PATCH", "Access-Control-Request-Headers: a,x-b",
+        ]
+        let headers = try #require(preflight("OPTIONS", "/api/v1/nothing/create", asked)).headers
+        #expect(headers[0].1 == "PATCH" && headers[1].1.hasSuffix(", a, x-b"))
         #expect(preflight("OPTIONS", "/v1/events", []) == nil)
         #expect(preflight("POST", "/v1/events") == nil)
     }

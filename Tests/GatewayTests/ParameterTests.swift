@@ -93,14 +93,14 @@ import Testing
     {
         #expect(
             try errors([
-                "expected_revision": "-1", "session_view": "\"all\"", "application_view": "7",
+                "expected_revision": "-1", "session_view": "[]", "application_view": "7",
                 "updated_in": "{}", "notes": "3", "stop_time": "true", "start_time": "[]",
                 "file_name": nil, "host_name": "\"\"", "script_name": "5", "unique_id": "\"\\n\"",
             ]) == [
                 "unique_id not allowed", "script_name wrong type", "host_name empty",
                 "file_name missing", "start_time wrong type", "stop_time wrong type",
                 "notes wrong type", "updated_in wrong type", "application_view wrong type",
-                "session_view unrecognized", "expected_revision wrong type",
+                "session_view wrong type", "expected_revision wrong type",
             ])
     }
 
@@ -142,18 +142,23 @@ import Testing
         request.headers = [("Authorization", "bearer  \(TestGateway.application.text)")]
         #expect(gateway.answer(request).status == 200)
         request = .create()
-        for value in ["Bearer nonsense", "Basic eDp5", "Bearer", ""] {
+        for value in ["Bearer nonsense", "Bearer"] {
             request.headers = [("Authorization", value)]
             #expect(gateway.answer(request).status == 401, "\(value)")
+        }
+        for value in ["Basic eDp5", "Bearers a", "Bear", ""] {
+            request.headers = [("Authorization", value)]
+            #expect(gateway.answer(request).status == 200, "\(value)")
         }
     }
 
     @Test(arguments: [
         "application/json", "Application/JSON", "application/json; charset=utf-8",
         "application/json;charset=UTF-8", "application/json ; charset=\"utf-8\"",
-        "application/json; charset=utf8", "application/json;",
+        "application/json; charset=utf8", "application/json;", "application/json; charset=latin1",
+        "application/json; charset=utf-8; a=b", "application/json; utf-8",
     ])
-    func `the media type compares without case and may name UTF-8`(type: String) {
+    func `the media type compares without case and without its parameters`(type: String) {
         var gateway = TestGateway()
         var request = TestRequest.create()
         request.contentType = type
@@ -161,8 +166,7 @@ import Testing
     }
 
     @Test(arguments: [
-        nil, "application/jsonx", "application/json; charset=latin1", "text/json",
-        "application/json; charset=utf-8; a=b", "application/json; boundary=x",
+        nil, "application/jsonx", "text/json", "text/plain; application/json", ";", "",
     ])
     func `other media types are refused, with an empty body too`(type: String?) throws {
         var gateway = TestGateway()

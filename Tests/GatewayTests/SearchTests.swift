@@ -222,7 +222,7 @@ struct SearchTests {
                     [
                         "sort": "{\"by\":\"host\",\"order\":\"up\"}", "filters": "[\"ran\"]",
                         "page": "{\"after\":\"x\",\"number\":0,\"size\":1001,\"seconds\":0}",
-                        "count": "\"perhaps\"", "session_view": "\"all\"",
+                        "count": "\"perhaps\"", "session_view": "7",
                         "search": "{\"term\":7,\"attributes\":[\"salt\"]}",
                     ], token: TestGateway.application.text)))
         #expect(answer.code == 400)
@@ -231,7 +231,7 @@ struct SearchTests {
                 "search.term wrong type", "search.attributes unrecognized", "filters unrecognized",
                 "count wrong type", "page.size wrong type", "page.number wrong type",
                 "page.after unrecognized", "sort.by unrecognized", "sort.order unrecognized",
-                "page.seconds wrong type", "session_view unrecognized",
+                "page.seconds wrong type", "session_view wrong type",
             ])
     }
 

@@ -83,11 +83,12 @@ struct DoctorTests {
         )
     }
 
+    private static let noLeader = #""leader":null,"serves":false,"#
+    private static let key = #""has_log_key":true,"log_key_id":"a","signed_events":5,"#
+
     /// The members of the second node, of the others, and of the root that show a kind of trouble.
     private static func trouble(_ kind: FindingKind) -> (String, String, String) {
-        let noLeader = #""leader":null,"serves":false,"#
-        let key = #""has_log_key":true,"log_key_id":"a","signed_events":5,"#
-        return switch kind {
+        switch kind {
         case .noMajority: ("", #""reachable":false,"#, noLeader)
         case .noLeader: ("", "", noLeader)
         case .leaderNotServing: root(#""serves":false"#)
@@ -147,6 +148,7 @@ struct DoctorTests {
         case .targetUnreadable: root(#""unreadable_targets":["ops"]"#)
         case .tokensOfAbsentUsers: root(#""tokens_of_absent_users":{"count":1,"first":["1"]}"#)
         case .revokedTokenTried: root(#""revoked_tokens_tried":{"count":1,"first":["fm1"]}"#)
+        case .eventsRefused: root(#""failing_senders":[{"application":"a","count":10}]"#)
         case .signInFailing: root(#""sign_in_error":"invalid_client""#)
         case .releaseOlder: node(#""protocol":4"#)
         case .upgradeUnfinished: root(#""upgrade":{"rules":2,"newest_rules":3,"waits_for":[]}"#)

@@ -69,6 +69,11 @@ def one_of(*choices):
     return Parameter(lambda world: values.choice(world, choices), choices.__contains__, choices)
 
 
+def view(*names):
+    """The name of another view is ignored."""
+    return one_of(*names)._replace(accepts=lambda value: True)
+
+
 def any_of(*examples):
     return Parameter(lambda world: world.random.choice(examples))
 
@@ -94,7 +99,7 @@ FLAG = any_of(True, True, False)
 SEQUENCE = Parameter(lambda world: values.sequence(world, LAST_SEQUENCE), lambda n: 0 <= n <= LAST_SEQUENCE)
 REVISION = at_least(1, (1, 2, 3))
 AS_OF = Parameter(moments.draw, lambda value: value not in moments.INVALID)
-VIEW = one_of("none", "summary", "full")
+VIEW = view("none", "summary", "full")
 UNIQUE_ID = condition("unique_id")
 QUERY: dict[str, Parameter] = {
     "q": Parameter(drawn_queries.for_read),
@@ -153,7 +158,7 @@ PARAMETERS = {
     f"{EVENTS}/history": COMMON | {"unique_id": UNIQUE_ID},
     f"{EVENTS}/index": SEARCH
     | {
-        "view": one_of("none", "summary", "full", "list"),
+        "view": view("none", "summary", "full", "list"),
         "count": FLAG,
         "revisions": one_of("newest", "any"),
         "page.number": number((1, 2, 3), 1, 1_000_000),

@@ -2,11 +2,12 @@
 
 import json
 from collections.abc import Callable
+from random import Random
 
 import outcome_rules
 import values
 from model import APPLICATIONS, CONTENT, Entry, current_of
-from support import wire
+from support.client_additions import Additions
 from texts import to_json
 from violations import Violation, brief, expect, expect_status
 from world import EVENTS, World, quote
@@ -75,7 +76,10 @@ def encode(event: dict) -> bytes:
 
 def post_one(world, writer, event):
     epoch = world.epoch()
-    result = world.request(writer, "POST", f"{EVENTS}/create", encode(event), wire.JSON_TYPE).json
+    # A generator of its own changes no other draw of a seed.
+    additions = Additions(Random(encode(event)))
+    body = encode(event | additions.members)
+    result = world.request(writer, "POST", f"{EVENTS}/create{additions.query}", body, additions.headers).json
     world.note(
         f"{writer.name} posts -> {result['code']} #{result.get('data', {}).get('sequence')} {summary(event)}"
     )

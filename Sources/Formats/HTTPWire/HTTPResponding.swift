@@ -37,7 +37,7 @@ extension HTTPConnection {
         appendStatusLine(status, now: now)
         if let contentType { appendHeader("Content-Type", contentType, now: now) }
         for (name, value) in extraHeaders { appendHeader(name, value, now: now) }
-        appendNames(now: now)
+        appendNames(after: extraHeaders, now: now)
         if isLast {
             append("Connection: close\r\n", now: now)
         } else if head.minorVersion == 0 {
@@ -154,8 +154,14 @@ extension HTTPConnection {
         append("\r\n", now: now)
     }
 
+    /// The headers of `appendNames` that a page may want to read.
+    private static let connectionHeaders: String =
+        "Date, Daybook-Log, X-Request-Id, traceparent, Preference-Applied, Daybook-Ignored-Parameters"
+
     /// When it was made, the headers by which it is found again in logs, and whose pages may read it.
-    private mutating func appendNames(now: Nanoseconds) {
+    private mutating func appendNames(
+        after extraHeaders: [(StaticString, String)] = [], now: Nanoseconds
+    ) {
         if !date.isEmpty { appendHeader("Date", date, now: now) }
         if !logName.isEmpty { appendHeader("Daybook-Log", logName, now: now) }
         if !requestID.isEmpty { appendHeader("X-Request-Id", requestID, now: now) }
@@ -168,7 +174,11 @@ extension HTTPConnection {
         }
         if let allowedOrigin {
             appendHeader("Access-Control-Allow-Origin", allowedOrigin, now: now)
+            appendHeader("Access-Control-Allow-Credentials", "true" as StaticString, now: now)
             appendHeader("Access-Control-Expose-Headers", "*" as StaticString, now: now)
+            // Browsers do not expand the `*` for a page that sends credentials.
+            let names = extraHeaders.map { "\($0.0), " }.joined() + Self.connectionHeaders
+            appendHeader("Access-Control-Expose-Headers", names, now: now)
             appendHeader("Vary", "Origin" as StaticString, now: now)
         }
     }

@@ -8,6 +8,17 @@ package enum QueryDefect: Error, Equatable, Sendable {
     case invalidUTF8(offset: Int)
     case repeatedName(offset: Int)
     case tooMany
+
+    /// The defect in words. `start` is the offset of the query's first byte.
+    package func text(from start: Int) -> String {
+        switch self {
+        case .percent(let offset):
+            "a percent sign without two hexadecimal digits at byte \(offset - start)"
+        case .invalidUTF8(let offset): "invalid UTF-8 at byte \(offset - start)"
+        case .repeatedName(let offset): "a repeated parameter at byte \(offset - start)"
+        case .tooMany: "more than \(QueryParameters.countLimit) parameters"
+        }
+    }
 }
 
 /// The parameters of a query string (`a=b&c=d`), decoded; a plus sign is a space.

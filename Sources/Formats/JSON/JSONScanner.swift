@@ -203,6 +203,27 @@ package enum JSONEscape {
         var cursor = UnescapingCursor(start + 1..<offset)
         return cursor.escaped(in: bytes)
     }
+
+    /// The offsets of the escapes in a JSON text that stand for half of a surrogate pair, and lack the
+    /// other half. Each has six bytes.
+    package static func unpairedSurrogates(_ bytes: Span<UInt8>, in range: Range<Int>) -> [Int] {
+        var found: [Int] = []
+        var offset = range.lowerBound
+        while offset < range.upperBound {
+            guard bytes[offset] == 0x5C else {
+                offset += 1
+                continue
+            }
+            do {
+                try JSONScanner.escape(bytes, &offset, end: range.upperBound)
+            } catch {
+                guard error.kind == .loneSurrogate else { break }
+                found.append(error.offset)
+                offset = error.offset + 6
+            }
+        }
+        return found
+    }
 }
 
 /// Walks the unescaped bytes of a string whose escapes are known to be well-formed.

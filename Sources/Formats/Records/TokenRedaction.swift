@@ -1,3 +1,5 @@
+import Bytes
+
 /// Keeps the secrets of tokens out of records that quote a request.
 package enum TokenRedaction {
     private static let prefix: [UInt8] = Array("dbk_".utf8)
@@ -22,6 +24,21 @@ package enum TokenRedaction {
             }
         }
         return output
+    }
+
+    /// The first tokens in `range`, wherever they stand. It tries only `limit` places.
+    package static func tokens(in bytes: Span<UInt8>, _ range: Range<Int>, limit: Int) -> [[UInt8]]
+    {
+        var candidates: [[UInt8]] = []
+        for start in range.dropLast(prefix.count) where bytes[start] == prefix[0] {
+            guard bytes.equals(prefix.span, in: start..<start + prefix.count) else { continue }
+            candidates.append(
+                bytes.copy(start..<min(start + tokenLengths.upperBound, range.upperBound)))
+            if candidates.count == limit { break }
+        }
+        return candidates.compactMap { text in
+            endOfToken(at: 0, in: text).map { Array(text[..<$0]) }
+        }
     }
 
     /// The length of the first word, if it can be the end of a token and give much of its secret away.

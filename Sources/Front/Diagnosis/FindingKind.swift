@@ -57,6 +57,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case signInFailing = "sign-in-failing"
     case tokensOfAbsentUsers = "tokens-of-absent-users"
     case revokedTokenTried = "revoked-token-tried"
+    case eventsRefused = "events-refused"
     case gatewayLacksLibcurl = "gateway-lacks-libcurl"
     case releaseOlder = "release-older"
     case upgradeUnfinished = "upgrade-unfinished"
@@ -107,6 +108,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .sinkSkipped, .sinkPaused, .sinkFailing, .sinkWaiting: "a-sink-gets-no-events"
         case .monitorUnevaluated: "monitors-are-not-evaluated"
         case .targetFailing, .messageRefused: "a-target-fails"
+        case .eventsRefused: "clients-are-refused"
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing,

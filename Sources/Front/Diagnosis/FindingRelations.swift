@@ -23,7 +23,7 @@ extension FindingKind {
     package var isOfOneGateway: Bool {
         [
             .witnessConflict, .witnessFailing, .signInFailing, .certificateRunsOut,
-            .gatewayLacksLibcurl, .targetUnreadable, .mailFailing,
+            .gatewayLacksLibcurl, .targetUnreadable, .mailFailing, .eventsRefused,
         ].contains(self)
     }
 

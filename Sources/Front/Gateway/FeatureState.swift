@@ -5,6 +5,7 @@ package struct FeatureState {
     package var warnings: SettingWarnings
     package var subscriptionUses: WaitingSubscriptionUses = .init()
     package var rateLimits: RateLimits
+    package var refusedPosts: RefusedPosts = .init()
     /// nil until it is first requested.
     var openAPIDocument: [UInt8]?
 

@@ -38,6 +38,11 @@ final class BulkExchange {
     var held: StrictBulkResponse?
     /// No event of the body is left.
     var isAtEnd = false
+    /// Whether one of Daybook's commands sent it. They report refused rows themselves.
+    var isFromCommand: Bool = false
+    private(set) var hasRecorded: Bool = false
+    /// `Refusal.lossReason` of the first event that was lost.
+    private(set) var lossReason: String?
 
     init(reading: BulkParsing, isDryRun: Bool, isStrict: Bool, window: BulkWindow) {
         held = isStrict ? StrictBulkResponse() : nil
@@ -54,6 +59,12 @@ final class BulkExchange {
         isAtEnd || lines.count >= Self.windowEvents || byteCount >= byteLimit
     }
     var awaitsReceipts: Bool { isFull && waitingCount > 0 }
+
+    /// Notes the result of one event: its refusal, or nil if it is recorded.
+    func note(_ refusal: Refusal?) {
+        guard let refusal else { return hasRecorded = true }
+        lossReason = lossReason ?? refusal.lossReason
+    }
 
     /// An event of which it is decided what to say.
     func add(_ line: [UInt8], _ status: Status) {

@@ -14,13 +14,16 @@ extension GatewayServer {
         _ connection: ClientConnection, now: Instant
     ) {
         let isArray = BulkParsing.isArray(connection.http.head, connection.http.bytes.span)
+        let agents = connection.http.head.list("user-agent", in: connection.http.bytes.span)
         do throws(Refusal) {
             let (bytes, body) = connection.http.takeBody()
             let reading = try BulkParsing(
-                bytes, in: body, isArray: isArray, credential: credential, options: options)
+                bytes, in: body, isArray: isArray, credential: credential, options: options,
+                isStrict: connection.http.handling.isStrict)
             let bulk = BulkExchange(
                 reading: reading, isDryRun: isDryRun, isStrict: connection.http.handling.isStrict,
                 window: cluster.bulkWindow)
+            bulk.isFromCommand = agents.first?.hasPrefix("daybook/") == true
             begin(.bulk(bulk), connection)
         } catch {
             return refuse(error, on: .native, connection, now: now)
@@ -92,6 +95,9 @@ extension GatewayServer {
     }
 
     private func endBulk(_ bulk: BulkExchange, _ connection: ClientConnection, now: Instant) {
+        if let reason = bulk.lossReason, !bulk.isFromCommand {
+            countRefusedPost(reason, of: connection, isPartial: bulk.hasRecorded, now: now)
+        }
         if let held = bulk.held {
             let answer: Response = held.answer(
                 headers: headers(of: bulk),
@@ -140,6 +146,7 @@ extension GatewayServer {
 
     private func refuse(_ refusal: Refusal, _ bulk: BulkExchange) {
         if !bulk.isDryRun { metrics.refusedEvents += 1 }
+        bulk.note(refusal)
         var line: [UInt8] = []
         ReceiptResponse.appendLine(refusal, to: &line)
         bulk.add(line, refusal.status)

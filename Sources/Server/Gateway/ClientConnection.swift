@@ -61,6 +61,8 @@ final class ClientConnection {
     var admittedAt = Instant.zero
     /// What the current request was admitted with; nil without a good credential.
     var credentialID: TokenID?
+    /// Whether the route that it was admitted to records events.
+    var recordsEvents: Bool = false
     /// When its bulk request began; nil for any other. What those hold is counted apart.
     var bulkSince: Instant?
     /// Has shown a good token, so that it does not wait for those that have not.

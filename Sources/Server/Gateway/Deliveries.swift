@@ -151,6 +151,7 @@ extension GatewayServer {
             let status: Status = ReceiptResponse.appendLine(
                 receipt, uniqueID: uniqueID, refusalOfNew: refusalOfNew,
                 isMailLate: isMailLate ?? false, to: &line)
+            bulk.note(ReceiptResponse.refusal(of: receipt, refusalOfNew: refusalOfNew))
             if bulk.finish(item, line, status, isSettled: receipt.verdict != .unjudged) {
                 continueBulk(connection, now: now)
             }

@@ -84,6 +84,7 @@ extension GatewayServer {
         let (plan, route) = core.plan(incoming, in: connection.http.bytes.span)
         connection.access?.credential = core.credentialID
         connection.credentialID = core.credentialID
+        connection.recordsEvents = route?.recordsEvents ?? false
         connection.http.handling = core.handling
         if core.credentialID != nil { connection.isIdentified = true }
         if !core.state.knowsDirectory, route.map(needsDirectory) ?? false {

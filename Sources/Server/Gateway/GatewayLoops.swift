@@ -54,6 +54,7 @@ final class GatewayLoops: Sendable {
     let logins: Locked<LoginThrottle> = Locked(LoginThrottle(seed: RandomBytes.makeSeed()))
     /// Refused attempts of all loops, until one of them records them.
     let refusals: Locked<RefusalSchedule> = Locked(RefusalSchedule())
+    let failingSenders: Locked<FailingSenders> = Locked(FailingSenders())
     /// The exit result of each loop but the first: an error message, or nil.
     private let ended: Mailbox<String?>
 

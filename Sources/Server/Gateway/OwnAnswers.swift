@@ -70,6 +70,8 @@ extension GatewayServer {
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })
             let tries = loops.refusals.withLock { $0.revokedTokens }
             view.revokedTokensTried = tries.view(at: Self.wall, core.state)
+            view.failingSenders = loops.failingSenders.withLock { $0 }.view(
+                at: Self.wall, core.state)
             if let host = configuration.host, host.isMember {
                 view.sharedSettings = host.setup.sharedSettings
             }

@@ -1,11 +1,12 @@
 import ClusterClient
 import Crypto
+import Diagnosis
 import Gateway
 import Linux
 import PeerWire
 import Records
 
-/// Brings the records of refused logins and credentials into the log.
+/// Brings the records of refused logins and credentials into the log, and refused posts into the status.
 final class RefusalRecorder: BackgroundWork {
     /// Unconfirmed commands, keyed by exchange. Each is sent until the leader has answered, and its
     /// request id prevents a copy.
@@ -16,7 +17,19 @@ final class RefusalRecorder: BackgroundWork {
     var owner: ExchangeID.Owner? { .refusals }
     private(set) var isDelivering: Bool = false
 
-    func sweep(_ loop: GatewayServer, now: Instant) { record(loop, isLast: false, now: now) }
+    func sweep(_ loop: GatewayServer, now: Instant) {
+        record(loop, isLast: false, now: now)
+        guard !loop.core.features.refusedPosts.isEmpty else { return }
+        let state = loop.core.state
+        let begun = loop.loops.failingSenders.withLock {
+            $0.add(&loop.core.features.refusedPosts, at: GatewayServer.wall, state)
+        }
+        for sender in begun {
+            loop.log.write(
+                .warning, "a program's events keep being refused",
+                [("sender", sender.title), ("why", sender.lastReason)])
+        }
+    }
 
     func close() { isClosing = true }
 

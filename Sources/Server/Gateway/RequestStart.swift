@@ -11,6 +11,7 @@ extension GatewayServer {
     /// HTTPS, origin and `Daybook-Log`. Returns false if it has already sent the response.
     func beginRequest(_ connection: ClientConnection, now: Instant) -> Bool {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
+        connection.credentialID = nil
         if let chosen = RequestID.read(head, bytes.span) { connection.http.requestID = chosen }
         connection.http.traceParent = TraceParent.read(head, bytes.span)
         connection.source = RequestSource.of(
@@ -31,7 +32,7 @@ extension GatewayServer {
         let preflight =
             origin == nil
             ? refusalOfOrigin(connection, now: now)
-            : CrossOrigin.preflight(head, bytes.span, .standard)
+            : CrossOrigin.preflight(head, bytes.span)
         let answer =
             refusal ?? standing?.refusal(of: connection, self) ?? refusalOfPlainHTTP(connection)
             ?? preflight
@@ -55,7 +56,7 @@ extension GatewayServer {
             nextOriginWarning = now.advanced(byNanoseconds: 60_000_000_000)
             log.write(.warning, "a request's origin is not allowed", [("why", advice)])
         }
-        guard CrossOrigin.preflight(head, bytes.span, .standard) != nil else { return nil }
+        guard CrossOrigin.preflight(head, bytes.span) != nil else { return nil }
         return core.state.refuse(
             Refusal(.permissionDenied, advice),
             on: Route.Surface(ofPath: head.path, in: bytes.span),

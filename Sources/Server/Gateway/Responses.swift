@@ -11,6 +11,7 @@ extension GatewayServer {
     func respond(_ response: Response, on connection: ClientConnection, now: Instant) {
         connection.exchange = .none
         forgetHeld(connection)
+        if let reason = response.lossReason { countRefusedPost(reason, of: connection, now: now) }
         if response.status == 503, connection.http.canStream,
             let retry = EventStream.retryActions(
                 connection.http.head, connection.http.bytes.span, core.state.router)
@@ -65,6 +66,20 @@ extension GatewayServer {
         let response: Response = core.state.refuse(
             refusal, on: surface, requestID: connection.requestID)
         respond(response, on: connection, now: now)
+    }
+
+    /// Counts a refusal if its request was meant to record events.
+    func countRefusedPost(
+        _ reason: String, of connection: ClientConnection, isPartial: Bool = false, now: Instant
+    ) {
+        let state = core.state
+        guard let id = connection.credentialID else {
+            let (head, bytes) = (connection.http.head, connection.http.bytes)
+            return core.features.refusedPosts.count(
+                reason, ofUnidentified: head, bytes.span, at: moment(now), state)
+        }
+        guard connection.recordsEvents else { return }
+        core.features.refusedPosts.count(reason, of: id, isPartial: isPartial, state)
     }
 
     /// Ends a request that may wait for the cluster: with `refusal`, or by aborting its stream.

@@ -206,6 +206,15 @@ def failed_backup(site):
     assert site.message(2).startswith("Daybook, resolved: The backup to ")
 
 
+def refused_events(site):
+    server = site.cluster
+    for number in range(10):
+        assert server.post(f"run-{number}", notes="done").status == 400
+    assert "keep being refused: 10 since" in site.message(1) and "notes: wrong type" in site.message(1)
+    server.run("token", "revoke", server.token.split("_")[2])
+    assert site.message(2).startswith("Daybook, no longer seen: Posts by the token")
+
+
 SMALL_DISKS = {"kind": SmallDiskCluster, "small": (1, 2, 3), "disk_bytes": 64 * MIB}
 SCENARIOS = {
     dead_follower: {},
@@ -217,6 +226,7 @@ SCENARIOS = {
     rolling_restart: {},
     failing_target: {"serve": True},
     failed_backup: {"serve": True},
+    refused_events: {"serve": True, "token_flags": ("--application", "planox2")},
     monitor_that_cannot_work: {"nodes": 1},
 }
 

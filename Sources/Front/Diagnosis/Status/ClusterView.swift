@@ -54,6 +54,7 @@ package struct ClusterView: StatusObject {
     package var tokensOfAbsentUsers: NameList?
     /// Revoked tokens that this gateway keeps refusing.
     package var revokedTokensTried: NameList?
+    package var failingSenders: [FailingSenderView] = []
     package var storedTargets: UInt64?
     package var unreadableTargets: [String]?
     package var forbiddenTargets: [String]?
@@ -112,6 +113,7 @@ package struct ClusterView: StatusObject {
         coder.optional("sign_in_error", &signInError)
         coder.optional("tokens_of_absent_users", &tokensOfAbsentUsers)
         coder.optional("revoked_tokens_tried", &revokedTokensTried)
+        coder.member("failing_senders", &failingSenders, unless: [])
         coder.optional("stored_targets", &storedTargets)
         coder.optional("unreadable_targets", &unreadableTargets)
         coder.optional("forbidden_targets", &forbiddenTargets)

@@ -317,8 +317,7 @@ extension RouteParameter {
         case .filters:
             .either([.array(.text(GatewayLimits.filterBytes)), .text(GatewayLimits.filterBytes)])
         case .values: .array(.any)
-        case .view: .words(ViewDetail.allCases.map(\.rawValue))
-        case .rowView: .words(ViewDetail.allCases.map(\.rawValue) + ["list"])
+        case .view, .rowView: .words(kind.viewNames ?? [])
         case .time: .text(64)
         case .moment: .either([.text(64), .integer(0...UInt64(Int64.max))])
         }

@@ -6,9 +6,12 @@ import Records
 package enum ContentCoding: Sendable {
     case gzip, zstd
 
+    /// Values of `Content-Encoding` that leave the body as it is. Some clients put their charset there.
+    private static let plainCodings: Set<String> = ["identity", "utf-8", "utf8"]
+
     /// Whether the request's body is gzip. Refuses any other coding, and gzip in gzip.
     static func isGzip(_ head: HTTPHead, _ bytes: Span<UInt8>) throws(Refusal) -> Bool {
-        let codings = head.list("content-encoding", in: bytes).filter { $0 != "identity" }
+        let codings = head.list("content-encoding", in: bytes).filter { !plainCodings.contains($0) }
         guard codings.allSatisfy(isGzip), codings.count < 2 else {
             var refusal = Refusal(
                 .invalidContentType,

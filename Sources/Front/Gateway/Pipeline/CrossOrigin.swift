@@ -7,6 +7,11 @@ package import HTTPWire
 package enum CrossOrigin {
     /// Seconds for which a browser need not ask again.
     private static let preflightSeconds = 600
+    /// Every preflight allows these, so that a browser need not ask again for them.
+    private static let ownHeaders: [String] = [
+        "Authorization", "Content-Encoding", "Content-Type", "Idempotency-Key", "X-Request-Id",
+        "traceparent", "Prefer", "Daybook-Application", "Daybook-Log", "Last-Event-ID",
+    ]
     /// A longer origin is not quoted in advice.
     private static let originBytes: Int = 270
 
@@ -38,25 +43,23 @@ package enum CrossOrigin {
             + "--allowed-origin \(isQuotable ? origin : "ORIGIN")"
     }
 
-    /// The answer to a browser that asks what a page may send; nil for any other request, and where
-    /// there is no route.
-    package static func preflight(_ head: HTTPHead, _ bytes: Span<UInt8>, _ router: Router)
-        -> Response?
-    {
+    /// The response to a browser that asks what a page may send; nil for any other request.
+    ///
+    /// It allows the method and the headers that the page asks for, on any path. The request itself
+    /// then gets the same response as that of any other client.
+    package static func preflight(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Response? {
         guard head.method == .options,
-            head.value("access-control-request-method", in: bytes) != nil,
-            case .noMethod(let allowed) = router.match(
-                head.method, path: head.path, in: bytes)
+            let method = head.value("access-control-request-method", in: bytes)
         else { return nil }
+        let headers = ownHeaders + head.list("access-control-request-headers", in: bytes)
         return Response(
             status: 204, contentType: nil, body: [],
             headers: [
-                ("Access-Control-Allow-Methods", allowed),
                 (
-                    "Access-Control-Allow-Headers",
-                    "Authorization, Content-Encoding, Content-Type, Idempotency-Key, X-Request-Id, "
-                        + "traceparent, Prefer, Daybook-Application, Daybook-Log, Last-Event-ID"
+                    "Access-Control-Allow-Methods",
+                    String(decoding: bytes.copy(method), as: UTF8.self)
                 ),
+                ("Access-Control-Allow-Headers", headers.joined(separator: ", ")),
                 ("Access-Control-Max-Age", "\(preflightSeconds)"),
             ])
     }

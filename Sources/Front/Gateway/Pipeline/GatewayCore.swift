@@ -153,7 +153,9 @@ package struct GatewayCore {
             return (try decode(route, incoming, bytes).validated(), route)
         } catch {
             if route.access == .pingKey, error.status == .invalidToken {
-                return (.respond(PingRoutes.unknownKey(incoming.id)), route)
+                var response = PingRoutes.unknownKey(incoming.id)
+                response.lossReason = error.lossReason
+                return (.respond(response), route)
             }
             return (.respond(state.refuse(error, on: route.surface, requestID: incoming.id)), route)
         }
@@ -172,8 +174,17 @@ package struct GatewayCore {
             if route.requiresOnlyToken {
                 mayBeEmpty = Credential.bearer(incoming.head, bytes) != nil
             }
-            try parameters.read(
-                bytes, body: incoming.body, query: incoming.head.query, mayBeEmpty: mayBeEmpty)
+            do throws(Refusal) {
+                try parameters.read(
+                    bytes, body: incoming.body, query: incoming.head.query, mayBeEmpty: mayBeEmpty)
+            } catch {
+                guard route === EventRoutes.create else { throw error }
+                let post = try RepairedPost(incoming, bytes, after: error, into: &parameters)
+                let plan = try handle(route, incoming, bytes, post.bytes.span)
+                guard post.altersEvent, case .append(var event) = plan else { return plan }
+                event.hasReplacedText = true
+                return .append(event)
+            }
             return try handle(route, incoming, bytes, bytes)
         }
         var decoded: [UInt8] = try BodyText.decodeBase64(bytes, incoming.body)
@@ -226,7 +237,7 @@ package struct GatewayCore {
             }
         } else {
             try StrictRequests.validateCompatible(
-                route, head, raw, parameters, parsedFrom: bytes, &handling)
+                route, head, raw, &parameters, parsedFrom: bytes, &handling)
         }
         var query = NativeQuery(emptyFor: route)
         if isNative {

@@ -89,8 +89,10 @@ package struct GatewayState {
     package func refuse(
         _ refusal: Refusal, on surface: Route.Surface, requestID: String
     ) -> Response {
-        refusal.response(
+        var response = refusal.response(
             on: surface, requestID: requestID, retryAfterSeconds: UInt64(settings.retryAfterSeconds)
         )
+        response.lossReason = refusal.lossReason
+        return response
     }
 }

@@ -15,21 +15,16 @@ enum MediaType {
         isMedia("application/x-ndjson", range, bytes)
     }
 
-    /// Types compare without case. The only parameter is a charset, UTF-8, by its usual misspelling too.
+    /// Compares type and subtype, without case. Parameters such as a charset have no effect on JSON
+    /// (RFC 8259 section 11), and the body is validated as UTF-8 in any case.
     private static func isMedia(
         _ type: StaticString, _ range: Range<Int>?, _ bytes: Span<UInt8>
     ) -> Bool {
         guard let range else { return false }
         if HTTPCharacters.matches(bytes, range, type) { return true }
-        let type = type.description
-        let text = bytes.copy(range).map { (65...90).contains($0) ? $0 | 0x20 : $0 }
-        guard text.starts(with: type.utf8) else { return false }
-        var rest = text[type.utf8.count...].drop { $0 == 0x20 || $0 == 0x09 }
-        guard rest.first == UInt8(ascii: ";") else { return rest.isEmpty }
-        rest = rest.dropFirst().drop { $0 == 0x20 || $0 == 0x09 }
-        while rest.last == 0x20 || rest.last == 0x09 { rest.removeLast() }
-        return [
-            "", "charset=utf-8", "charset=\"utf-8\"", "charset=utf8", "charset=\"utf8\"",
-        ].contains(String(decoding: rest, as: UTF8.self))
+        var end = range.lowerBound
+        while end < range.upperBound, bytes[end] != UInt8(ascii: ";") { end += 1 }
+        let name = HTTPCharacters.trimmed(bytes, range.lowerBound..<end)
+        return HTTPCharacters.matches(bytes, name, type)
     }
 }

@@ -7,6 +7,8 @@ package struct Response: Sendable {
     /// Whether it may be sent as gzip. Not with a secret in it: the compressed length would show which
     /// texts of others resemble the secret (BREACH).
     package let isCompressible: Bool
+    /// `Refusal.lossReason`, if this is a refusal.
+    package var lossReason: String?
 
     package init(
         status: Int, contentType: StaticString?, body: [UInt8],

@@ -61,6 +61,8 @@ package final class Route: Sendable {
         static let unreadyLikeSuccess: Options = .init(rawValue: 1 << 8)
         /// Despite its method it changes nothing that administrators set, so it needs no record.
         static let unrecorded: Options = .init(rawValue: 1 << 9)
+        /// A refusal loses an event, so repeated ones become a finding.
+        static let recordsEvents: Options = .init(rawValue: 1 << 10)
     }
 
     package let surface: Surface
@@ -86,6 +88,7 @@ package final class Route: Sendable {
     package let label: String
 
     package var needsToken: Bool { access != .open }
+    package var recordsEvents: Bool { options.contains(.recordsEvents) }
 
     /// The kind of thing that its path names, if it has a parameter.
     var pathObject: PathObject? { query.first { $0.place == .path }?.object }

@@ -140,6 +140,8 @@ package struct ParameterFault: Equatable, Sendable {
     /// Of an error in a query: the character at which it is, from 1.
     var position: Int?
     var suggestion: String?
+    /// Whether `parameter` is a name that the client chose.
+    var isUnknownName: Bool = false
 
     package init(_ parameter: String, _ kind: Kind, _ detail: String) {
         self.parameter = parameter

@@ -9,12 +9,14 @@ enum StrictRequests {
     /// Validates a request to a compatible route. `set` has the parameters; `bytes` is what their
     /// body was parsed from.
     static func validateCompatible(
-        _ route: Route, _ head: HTTPHead, _ headBytes: Span<UInt8>, _ set: ParameterSet,
+        _ route: Route, _ head: HTTPHead, _ headBytes: Span<UInt8>, _ set: inout ParameterSet,
         parsedFrom bytes: Span<UInt8>, _ handling: inout RequestHandling
     ) throws(Refusal) {
         handling.isStrict = try isStrict(head, headBytes, set)
-        if !set.hasOnly(route.parameters) {
-            try reportUnknownParameters(route, set, bytes, &handling)
+        // The route refuses an unknown view of a strict request, along with its other errors.
+        let views = handling.isStrict ? [] : set.replaceUnknownViews(of: route)
+        if !views.isEmpty || !set.hasOnly(route.parameters) {
+            try reportUnknownParameters(route, set, bytes, besides: views, &handling)
         }
     }
 
@@ -39,7 +41,7 @@ enum StrictRequests {
     }
 
     /// Either the header or the query string in `set` makes a request strict.
-    private static func isStrict(_ head: HTTPHead, _ bytes: Span<UInt8>, _ set: ParameterSet)
+    static func isStrict(_ head: HTTPHead, _ bytes: Span<UInt8>, _ set: ParameterSet)
         throws(Refusal) -> Bool
     {
         if let value = set.query.value(NativeParameter.strict.name) {
@@ -54,9 +56,11 @@ enum StrictRequests {
     }
 
     private static func reportUnknownParameters(
-        _ route: Route, _ set: ParameterSet, _ bytes: Span<UInt8>, _ handling: inout RequestHandling
+        _ route: Route, _ set: ParameterSet, _ bytes: Span<UInt8>,
+        besides views: [ParameterName] = [], _ handling: inout RequestHandling
     ) throws(Refusal) {
         var unknown = UnknownParameters()
+        for name in views { unknown.add(Array(name.text.utf8), isInQuery: false) }
         unknown.find(in: set, bytes, of: route)
         unknown.find(in: set.query, of: route)
         guard !unknown.isEmpty else { return }

@@ -26,9 +26,7 @@ struct UnknownParameters {
         let text: Span<UInt8> = query.text.span
         for parameter in query.parameters {
             let name: Span<UInt8> = text.extracting(parameter.name)
-            guard !Self.equals(name, NativeParameter.strict.name),
-                !Self.takesInQuery(name, route)
-            else { continue }
+            guard !Self.takesInQuery(name, route) else { continue }
             add(text.copy(parameter.name), isInQuery: true)
         }
     }
@@ -78,7 +76,9 @@ struct UnknownParameters {
         return false
     }
 
-    private static func takesInQuery(_ name: Span<UInt8>, _ route: Route) -> Bool {
+    /// Whether the route reads a parameter of this name from the query string.
+    static func takesInQuery(_ name: Span<UInt8>, _ route: Route) -> Bool {
+        if equals(name, NativeParameter.strict.name) { return true }
         for parameter in route.query
         where parameter.place == .query && equals(name, parameter.name) { return true }
         guard route.surface == .compatible else { return false }
@@ -91,7 +91,7 @@ struct UnknownParameters {
         HTTPCharacters.equals(name, 0..<name.count, text)
     }
 
-    private mutating func add(_ name: [UInt8], isInQuery: Bool) {
+    mutating func add(_ name: [UInt8], isInQuery: Bool) {
         guard entries.count < Self.countLimit else {
             hasMore = true
             return
@@ -108,10 +108,12 @@ struct UnknownParameters {
     /// The response to a strict request.
     var refusal: Refusal {
         let faults: [ParameterFault] = entries.map { entry in
-            ParameterFault(
+            var fault = ParameterFault(
                 entry.name + (entry.isCut ? "*" : ""), .unrecognized,
                 "this route has no such parameter in the "
                     + (entry.isInQuery ? "query string" : "body"))
+            fault.isUnknownName = true
+            return fault
         }
         let subject: String =
             hasMore ? "More than \(Self.countLimit) parameters are" : "A parameter is"

@@ -34,6 +34,38 @@ extension RequestedViews {
     }
 }
 
+extension ParameterSet {
+    /// Replaces the names of views that Daybook does not have, and returns those parameters. Clients
+    /// use names of their own, such as `default`, and a wish about the response must not fail a request.
+    mutating func replaceUnknownViews(of route: Route) -> [ParameterName] {
+        guard
+            self[.applicationView] != .absent || self[.sessionView] != .absent
+                || self[.view] != .absent
+        else { return [] }
+        let unknown = route.parameters.filter { parameter in
+            guard let names = parameter.kind.viewNames, case .text(let range) = self[parameter.name]
+            else { return false }
+            return !range.isEmpty && !names.contains { text[range].elementsEqual($0.utf8) }
+        }
+        for parameter in unknown {
+            // The route's own `view` has a default. The others ask for an object that is not shown by default.
+            replace(parameter.name, by: parameter.name == .view ? nil : ViewDetail.summary.rawValue)
+        }
+        return unknown.map(\.name)
+    }
+}
+
+extension RouteParameter.Kind {
+    /// The views that a parameter of this kind can name; nil if it names none.
+    var viewNames: [String]? {
+        switch self {
+        case .view: ViewDetail.allCases.map(\.rawValue)
+        case .rowView: ViewDetail.allCases.map(\.rawValue) + ["list"]
+        default: nil
+        }
+    }
+}
+
 /// The members `session` and `application` of an envelope, already encoded.
 package struct Views: Sendable, Equatable {
     static let applicationSchema: Schema = .named(

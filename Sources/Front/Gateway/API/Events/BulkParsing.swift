@@ -35,6 +35,7 @@ package struct BulkParsing: Sendable {
     private var unchecked: JSONElements?
     let credential: Credential
     package let options: BulkOptions
+    let isStrict: Bool
     /// By what the request was admitted.
     package var access: EventAccess {
         EventAccess(
@@ -48,12 +49,13 @@ package struct BulkParsing: Sendable {
     /// Takes over the buffer and what stands in `body` of it; `check` comes before the first event. Throws when it is JSON and no array.
     package init(
         _ bytes: [UInt8], in body: Range<Int>, isArray: Bool, credential: Credential,
-        options: BulkOptions = BulkOptions()
+        options: BulkOptions = BulkOptions(), isStrict: Bool = false
     ) throws(Refusal) {
         let body = try BodyText.range(bytes.span, body)
         self.bytes = bytes
         self.credential = credential
         self.options = options
+        self.isStrict = isStrict
         self.body = body
         offset = body.lowerBound
         lineStart = offset

@@ -46,6 +46,7 @@ package struct EventIngest {
         _ warnings: inout SettingWarnings, _ state: GatewayState
     ) throws(Refusal) -> BulkParsing.Next {
         try bulkParameters.read(bulk.bytes.span, body: range, query: nil)
+        if !bulk.isStrict { _ = bulkParameters.replaceUnknownViews(of: EventRoutes.create) }
         let credential: Credential = try acting(bulk.credential, bulk.options, state)
         var reading: TimeReading = times.reading(of: credential.application, state)
         if let order = bulk.options.dateOrder {

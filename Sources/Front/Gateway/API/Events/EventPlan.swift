@@ -8,4 +8,6 @@ package struct EventPlan: Sendable {
     var refusalOfNew: Refusal?
     package let views: Views
     var hostMoment: HostMoment?
+    /// Whether unpaired surrogates in its text were replaced.
+    var hasReplacedText: Bool = false
 }

@@ -10,13 +10,16 @@ package enum ReceiptResponse {
         _ receipt: Receipt, _ event: EventPlan, isMailLate: Bool = false, proof: [UInt8]? = nil,
         requestID: String
     ) throws(Refusal) -> Response {
-        try validate(receipt, refusalOfNew: event.refusalOfNew)
+        if let refusal = refusal(of: receipt, refusalOfNew: event.refusalOfNew) { throw refusal }
         var body: [UInt8] = []
         body.reserveCapacity(512)
         let status: Status = isMailLate ? .mandrillEmailFailed : .actionSuccessful
+        var message: String = message(receipt, status)
+        if event.hasReplacedText, receipt.verdict != .erased {
+            message += " Half of a character (an unpaired surrogate) was stored as U+FFFD."
+        }
         Envelope.appendSuccess(
-            status, message: message(receipt, status), views: event.views, requestID: requestID,
-            to: &body
+            status, message: message, views: event.views, requestID: requestID, to: &body
         ) { Envelope.appendReceipt(receipt, uniqueID: event.uniqueID, proof: proof, to: &$0) }
         return Response(status: status.code, contentType: Envelope.contentType, body: body)
     }
@@ -27,11 +30,9 @@ package enum ReceiptResponse {
         _ receipt: Receipt, uniqueID: [UInt8], refusalOfNew: Refusal? = nil,
         isMailLate: Bool = false, to output: inout [UInt8]
     ) -> Status {
-        do throws(Refusal) {
-            try validate(receipt, refusalOfNew: refusalOfNew)
-        } catch {
-            appendLine(error, to: &output)
-            return error.status
+        if let refusal = refusal(of: receipt, refusalOfNew: refusalOfNew) {
+            appendLine(refusal, to: &output)
+            return refusal.status
         }
         let status: Status = isMailLate ? .mandrillEmailFailed : .actionSuccessful
         Envelope.appendSuccess(
@@ -47,20 +48,21 @@ package enum ReceiptResponse {
         output.append(0x0A)
     }
 
-    private static func validate(_ receipt: Receipt, refusalOfNew: Refusal?) throws(Refusal) {
+    /// nil if the event is recorded.
+    package static func refusal(of receipt: Receipt, refusalOfNew: Refusal?) -> Refusal? {
         if let refusalOfNew, receipt.verdict == .conflict || receipt.verdict == .foreign {
-            throw refusalOfNew
+            return refusalOfNew
         }
         switch receipt.verdict {
-        case .appended, .duplicate, .erased: return
-        case .tokenRefused: throw Refusal(.invalidToken)
-        case .foreign: throw Refusal(.permissionDenied, "The unique_id is taken.")
-        case .unjudged: throw Refusal.unjudged
+        case .appended, .duplicate, .erased: return nil
+        case .tokenRefused: return Refusal(.invalidToken)
+        case .foreign: return Refusal(.permissionDenied, "The unique_id is taken.")
+        case .unjudged: return Refusal.unjudged
         case .conflict:
             let detail: String =
                 receipt.revision == .zero
                 ? "there is no revision yet" : "the current revision is \(receipt.revision)"
-            throw Refusal.judging([ParameterFault("expected_revision", .conflict, detail)])
+            return Refusal.judging([ParameterFault("expected_revision", .conflict, detail)])
         }
     }
 

@@ -36,13 +36,14 @@ package struct Credential: Equatable, Sendable {
             id: TokenID(0), kind: .application, user: nil, application: "", permissions: [],
             isOfCluster: false))
 
-    /// The token of the request's `Authorization: Bearer`; empty when the header is another one.
+    /// The token of the request's `Authorization: Bearer`; nil without one. Other schemes are meant
+    /// for a proxy.
     static func bearer(_ head: HTTPHead, _ bytes: Span<UInt8>) -> [UInt8]? {
         guard let value = head.value("authorization", in: bytes) else { return nil }
         var begin = value.lowerBound + 6
-        guard value.count > 7, bytes[begin] == 0x20,
+        guard value.count == 6 || value.count > 6 && bytes[begin] == 0x20,
             HTTPCharacters.matches(bytes, value.lowerBound..<begin, "bearer")
-        else { return [] }
+        else { return nil }
         while begin < value.upperBound, bytes[begin] == 0x20 { begin += 1 }
         return bytes.copy(begin..<value.upperBound)
     }

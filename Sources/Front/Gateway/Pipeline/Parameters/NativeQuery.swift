@@ -16,7 +16,7 @@ struct NativeQuery {
         do {
             try query.parse(bytes, in: range)
         } catch {
-            throw Refusal(.invalidEncodedParams, "The query string is malformed: \(error).")
+            throw Refusal(error, inQuery: range)
         }
     }
 

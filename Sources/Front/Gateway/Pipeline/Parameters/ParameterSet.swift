@@ -41,6 +41,13 @@ struct ParameterSet {
         if case .text(let range) = self[name] { range.isEmpty } else { false }
     }
 
+    /// Replaces the value of a parameter by a text; nil removes it.
+    mutating func replace(_ name: ParameterName, by value: String?) {
+        let start = text.count
+        text.append(contentsOf: value?.utf8 ?? "".utf8)
+        values[Self.place(name)] = value == nil ? .absent : .text(start..<text.count)
+    }
+
     /// A quick test: true if each name in the request gave a value to another one of `parameters`.
     func hasOnly(_ parameters: [RouteParameter]) -> Bool {
         var count: Int = 0
@@ -170,7 +177,7 @@ struct ParameterSet {
         do {
             try query.parse(bytes, in: range)
         } catch {
-            throw Refusal(.invalidEncodedParams, "The query string is malformed: \(error).")
+            throw Refusal(error, inQuery: range)
         }
         for parameter in query.parameters {
             guard
@@ -186,4 +193,12 @@ struct ParameterSet {
     }
 
     private static func place(_ name: ParameterName) -> Int { Int(name.rawValue) }
+}
+
+extension Refusal {
+    init(_ defect: QueryDefect, inQuery range: Range<Int>) {
+        self.init(
+            .invalidEncodedParams,
+            "The query string is malformed: \(defect.text(from: range.lowerBound)).")
+    }
 }

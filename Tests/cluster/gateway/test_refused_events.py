@@ -1,0 +1,73 @@
+"""A program whose events keep being refused is a finding. FailingSendersTests has the rules of time."""
+
+import pytest
+from support.cluster import TIMEOUT
+from support.harness import until
+from support.stored_files import holding
+from support.two_applications import create_token
+from support.wire import CREATE, ask, event, json_lines, post
+
+NDJSON = [("Content-Type", "application/x-ndjson")]
+SECRET = "what-was-refused"
+
+
+def senders(cluster):
+    return {row["token_name"]: row for row in cluster.status().get("failing_senders", [])}
+
+
+def until_failing(cluster, name, count=12):
+    return until(lambda: (row := senders(cluster).get(name)) and row["count"] >= count and row, TIMEOUT, f"{name} is found")
+
+
+def post_lines(cluster, token, events, path="/v1/events"):
+    return cluster.ask("POST", path, json_lines(events), token, NDJSON)
+
+
+@pytest.mark.cluster(nodes=1, fake_clock=True, gateway_flags=("--loops", "2"))
+class TestRefusedEvents:
+    def test_trials_imports_and_conflicts_are_no_finding(self, cluster, scratch):
+        token, bad = create_token(cluster, "planox2", name="harmless"), event("bad", notes=SECRET)
+        for _ in range(5):
+            assert post(cluster.port, CREATE, bad | {"token": token}).status == 400
+        (scratch / "rows").write_bytes(json_lines([event("bad", start_time="never")]))
+        for number in range(12):
+            assert post(cluster.port, CREATE, event("run", token=token, expected_revision=7)).status == 400
+            post_lines(cluster, token, [event(f"good-{number}"), bad, bad])
+            post_lines(cluster, token, [bad], "/v1/events/dry-run")
+            cluster.run("append", scratch / "rows", token=token, code=1)
+
+    def test_doctor_names_the_program_with_the_count_and_the_reason(self, cluster):
+        token = create_token(cluster, "planox2", name="orders")
+        for number in range(50):
+            assert post(cluster.port, CREATE, event(f"run-{number}", token=token, notes=SECRET)).status == 400
+        until_failing(cluster, "orders", 50)
+        assert list(senders(cluster)) == ["orders"]
+        said = " ".join(cluster.run("doctor", code=1).stdout.split())
+        assert "(orders) of planox2 keep being refused: 50 since" in said and "notes: wrong type" in said
+        assert 'daybook_findings{finding="events-refused"' in ask(cluster.port, "GET", "/metrics").body.decode()
+        assert cluster.log("a").count("events keep being refused") == 1
+        assert "failing_senders" not in cluster.call("GET", "/v1/cluster", token=token)
+        assert SECRET not in said + cluster.log("a") and holding(cluster.data(), SECRET.encode()) == []
+
+    def test_every_way_of_posting_is_watched(self, cluster):
+        names = ("shipper", "array", "gzip", "large", "taken", "reader", "ping")
+        tokens = {name: create_token(cluster, "planoorder", name=name) for name in names[:5]}
+        tokens["reader"] = create_token(cluster, "planox2", name="reader", permissions=["events/replay"])
+        tokens["ping"] = create_token(cluster, "planox2", name="ping", kind="ping")
+        for _ in range(12):
+            post_lines(cluster, tokens["shipper"], [event("run", notes=SECRET)])
+            cluster.ask("POST", "/v1/events", b"[{}", tokens["array"])
+            cluster.ask("POST", CREATE, b"no gzip", tokens["gzip"], [("Content-Encoding", "gzip")])
+            cluster.ask("POST", CREATE, event("run", notes=["x" * 2**20]), tokens["large"])
+            post(cluster.port, CREATE, event("good-0", token=tokens["taken"]))
+            post_lines(cluster, tokens["reader"], [event("run")])
+            ask(cluster.port, "GET", f"/ping/{tokens['ping']}/job/999")
+        reasons = [until_failing(cluster, name)["last_reason"].split()[0] for name in names]
+        assert reasons == ["invalid-param", *["invalid-encoded-params"] * 2, "payload-too-large", *["permission-denied"] * 2, "invalid-param"]
+
+    def test_it_ends_with_the_token_or_by_itself(self, cluster):
+        cluster.run("token", "revoke", senders(cluster)["orders"]["token"])
+        assert "orders" not in senders(cluster) and senders(cluster)
+        cluster.advance(1.1 / 24)
+        until(lambda: not senders(cluster), TIMEOUT, "the finding ends")
+        assert "refused" not in cluster.run("doctor", code=None).stdout
