@@ -42,6 +42,9 @@ package struct ChangeEffect {
             self.init(hold?.scope.owner ?? "", from: held(hold?.reason), to: held(nil))
         case .setRetention(let setting):
             self.init("", from: ledger.retentionSetting?.setting.settings, to: setting?.settings)
+            parts = Self.periodParts(
+                from: ledger.retentionSetting?.setting.order, to: setting?.order)
+            partAction = "retention/period"
         case .erase: self.init(owner)
         case .compact, .eraseRecords, .eraseBatch: self.init("")
         case .look: self.init(nil)
@@ -213,6 +216,25 @@ package struct ChangeEffect {
             .union(Set(old?.mappedRoles ?? []).symmetricDifference(new?.mappedRoles ?? []))
         return Set(changed.map(\.application)).sorted().map { slug in
             (slug, SettingChanges(from: settings(old, in: slug), to: settings(new, in: slug)))
+        }
+    }
+
+    /// The policy of each application that has or had a period of its own, if it changes.
+    private static func periodParts(from old: CompactionOrder?, to new: CompactionOrder?) -> [(
+        application: String, changes: SettingChanges
+    )] {
+        func settings(_ order: CompactionOrder?, of slug: String) -> [Setting]? {
+            guard let order else { return nil }
+            let own = order.applications.first { $0.slug == slug }
+            let days = own.map { $0.microseconds / CompactionOrder.dayMicroseconds }
+            return [
+                Setting("policy", days.map { "\(order.policy.slug):\($0)" } ?? order.policyText)
+            ]
+        }
+        let periods = (old?.applications ?? []) + (new?.applications ?? [])
+        return Set(periods.map(\.slug)).sorted().compactMap { slug in
+            let changes = SettingChanges(from: settings(old, of: slug), to: settings(new, of: slug))
+            return changes.isEmpty ? nil : (slug, changes)
         }
     }
 

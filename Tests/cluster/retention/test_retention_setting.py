@@ -1,5 +1,6 @@
 """The cluster's retention setting, and `expire:DAYS` in commands, dry runs and schedules."""
 
+import itertools
 import json
 
 import pytest
@@ -9,6 +10,7 @@ from support.fake_clock import DAY
 from support.harness import until
 from support.retention_runs import await_run, confirm
 from support.stored_files import is_compressed
+from support.two_applications import new_session
 
 OTHER = "planoorder"
 PRICE = "it is recorded as new"
@@ -256,3 +258,19 @@ def test_the_status_shows_an_application_its_own_period(start_cluster):
         token = server.call("POST", "/api/v1/tokens/create", {"application": own})["data"]["token"]
         said = server.run("status", token=token, code=None).stdout
         assert f"a period of {days} days for {own}" in said and other not in said and "retention show" not in said
+
+
+def test_a_change_of_its_period_is_recorded_under_the_application(start_cluster):
+    server = start_cluster(serve=True)
+    for flags in ("--policy expire:400 --period planox2:30", "--policy expire:500", "--period planox2:none"):
+        server.run("retention", "set", *flags.split(), "--confirm")
+    server.run("retention", "set", "--period", "planox2:7", "--confirm")
+    server.call("DELETE", "/v1/retention")
+
+    def changes(application):
+        rows = server.replay("resource=administration", new_session(server, application, f"{application}/built-in-auditor"))
+        return [row["details"]["changes"]["policy"] for row in rows if row["action"].startswith("retention/")]
+
+    policies = [None, "expire:30", "expire:500", "expire:7", None]
+    assert changes("planox2") == [{"old": old, "new": new} for old, new in itertools.pairwise(policies)]
+    assert changes(OTHER) == []
