@@ -20,13 +20,13 @@ import Testing
             var connection = HTTPConnection(now: 0)
             connection.receive(request.bytes.span, now: 0)
             _ = connection.advance(now: 0)
-            let (state, time) = (gateway.core.state, Moment(now: gateway.now, wall: gateway.wall))
+            let state = gateway.core.state
             for _ in 0..<times {
                 guard case .respond(let response) = gateway.admit(request).admission,
                     let reason = response.lossReason
                 else { continue }
                 gateway.core.features.refusedPosts.count(
-                    reason, ofUnidentified: connection.head, connection.bytes.span, at: time, state)
+                    reason, ofUnidentified: connection.head, connection.bytes.span, state)
             }
             collect()
         }
@@ -131,7 +131,12 @@ import Testing
         foreign.headers = [("Authorization", "Bearer private")]
         let time = TestRequest.create(["start_time": "\"private\""])
         let application = TestRequest.create(["application": "\"planoorder\""])
-        for request in [form, cut, path, method, strict, coding, foreign, time, application] {
+        var (wide, slashes) = (TestRequest.create(), TestRequest.create())
+        wide.body = [0xFF, 0xFE] + wide.body.flatMap { [$0, 0] }
+        slashes.target = "/" + slashes.target
+        for request in [
+            wide, slashes, form, cut, path, method, strict, coding, foreign, time, application,
+        ] {
             var site = Site()
             site.post(request, times: 10)
             #expect(site.failing.map(\.token) == ["\(TestGateway.application.row.id)"])
@@ -152,8 +157,7 @@ import Testing
     @Test func `strangers, ended sessions and other routes are not counted`() {
         let forged = TestGateway.application.text.dropLast(8) + "AAAAAAAA"
         var site = Site()
-        for token in [nil, "x", String(forged), TestGateway.revoked.text, TestGateway.expired.text]
-        {
+        for token in [nil, "x", String(forged), TestGateway.expired.text] {
             site.post(.create(["notes": "1"], token: token), times: 20)
         }
         site.post(.post("audit_events_fmp/read", token: TestGateway.application.text), times: 20)

@@ -1,5 +1,3 @@
-import Bytes
-
 /// Keeps the secrets of tokens out of records that quote a request.
 package enum TokenRedaction {
     private static let prefix: [UInt8] = Array("dbk_".utf8)
@@ -26,18 +24,13 @@ package enum TokenRedaction {
         return output
     }
 
-    /// The first tokens in `range`, wherever they stand. It tries only `limit` places.
-    package static func tokens(in bytes: Span<UInt8>, _ range: Range<Int>, limit: Int) -> [[UInt8]]
-    {
-        var candidates: [[UInt8]] = []
-        for start in range.dropLast(prefix.count) where bytes[start] == prefix[0] {
-            guard bytes.equals(prefix.span, in: start..<start + prefix.count) else { continue }
-            candidates.append(
-                bytes.copy(start..<min(start + tokenLengths.upperBound, range.upperBound)))
-            if candidates.count == limit { break }
+    /// The first tokens in `text`, wherever they stand. It tries only `limit` places.
+    package static func tokens(in text: [UInt8], limit: Int) -> [[UInt8]] {
+        let starts = text.indices.lazy.filter {
+            text[$0] == prefix[0] && text[$0...].starts(with: prefix)
         }
-        return candidates.compactMap { text in
-            endOfToken(at: 0, in: text).map { Array(text[..<$0]) }
+        return Array(starts.prefix(limit)).compactMap { start in
+            endOfToken(at: start, in: text).map { Array(text[start..<$0]) }
         }
     }
 

@@ -96,7 +96,7 @@ extension GatewayServer {
 
     private func endBulk(_ bulk: BulkExchange, _ connection: ClientConnection, now: Instant) {
         if let reason = bulk.lossReason, !bulk.isFromCommand {
-            countRefusedPost(reason, of: connection, isPartial: bulk.hasRecorded, now: now)
+            countRefusedPost(reason, of: connection, isPartial: bulk.hasRecorded)
         }
         if let held = bulk.held {
             let answer: Response = held.answer(

@@ -11,7 +11,7 @@ extension GatewayServer {
     func respond(_ response: Response, on connection: ClientConnection, now: Instant) {
         connection.exchange = .none
         forgetHeld(connection)
-        if let reason = response.lossReason { countRefusedPost(reason, of: connection, now: now) }
+        if let reason = response.lossReason { countRefusedPost(reason, of: connection) }
         if response.status == 503, connection.http.canStream,
             let retry = EventStream.retryActions(
                 connection.http.head, connection.http.bytes.span, core.state.router)
@@ -70,13 +70,13 @@ extension GatewayServer {
 
     /// Counts a refusal if its request was meant to record events.
     func countRefusedPost(
-        _ reason: String, of connection: ClientConnection, isPartial: Bool = false, now: Instant
+        _ reason: String, of connection: ClientConnection, isPartial: Bool = false
     ) {
         let state = core.state
         guard let id = connection.credentialID else {
             let (head, bytes) = (connection.http.head, connection.http.bytes)
             return core.features.refusedPosts.count(
-                reason, ofUnidentified: head, bytes.span, at: moment(now), state)
+                reason, ofUnidentified: head, bytes.span, state)
         }
         guard connection.recordsEvents else { return }
         core.features.refusedPosts.count(reason, of: id, isPartial: isPartial, state)

@@ -65,9 +65,16 @@ class TestRefusedEvents:
         reasons = [until_failing(cluster, name)["last_reason"].split()[0] for name in names]
         assert reasons == ["invalid-param", *["invalid-encoded-params"] * 2, "payload-too-large", *["permission-denied"] * 2, "invalid-param"]
 
-    def test_it_ends_with_the_token_or_by_itself(self, cluster):
-        cluster.run("token", "revoke", senders(cluster)["orders"]["token"])
-        assert "orders" not in senders(cluster) and senders(cluster)
+    def test_it_ends_with_the_token_unless_the_program_goes_on(self, cluster):
+        token = create_token(cluster, "planox2", name="forgotten")
+        for revoked in (senders(cluster)["orders"]["token"], token.split("_")[2]):
+            cluster.run("token", "revoke", revoked)
+        for _ in range(12):
+            assert post(cluster.port, CREATE, event("run", token=token)).status == 401
+        assert "revoked" in until_failing(cluster, "forgotten")["last_reason"]
+        assert "orders" not in senders(cluster)
+
+    def test_it_ends_by_itself(self, cluster):
         cluster.advance(1.1 / 24)
         until(lambda: not senders(cluster), TIMEOUT, "the finding ends")
         assert "refused" not in cluster.run("doctor", code=None).stdout

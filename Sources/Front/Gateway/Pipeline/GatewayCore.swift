@@ -354,7 +354,11 @@ package struct GatewayCore {
         guard Route.Surface(ofPath: incoming.head.path, in: bytes) == .native else {
             return state.refuse(Refusal(.routeNonExistent), on: .compatible, requestID: incoming.id)
         }
-        guard case .noMethod(let allowed) = match else { return .notFound(incoming.id) }
+        guard case .noMethod(let allowed) = match else {
+            var response = Response.notFound(incoming.id)
+            response.lossReason = Refusal(.routeNonExistent).lossReason
+            return response
+        }
         var response: Response =
             incoming.head.method == .options
             ? Response(status: 204, contentType: nil, body: [])

@@ -94,7 +94,7 @@ package struct FailingSenders: Sendable {
             failing.compactMap { Self.view($0.key, $0.value, state) }.prefix(Self.listedLimit))
     }
 
-    /// nil for a token that was revoked meanwhile, which `RevokedTokenTries` reports.
+    /// nil for a token that was revoked after its last post.
     private static func view(_ sender: RefusedPosts.Sender, _ row: Row, _ state: GatewayState)
         -> FailingSenderView?
     {
@@ -102,7 +102,9 @@ package struct FailingSenders: Sendable {
         switch sender {
         case .sessions(let application): view.application = application
         case .token(let id):
-            guard let token = state.directory?.token(id), token.revokedAt == nil else { return nil }
+            guard let token = state.directory?.token(id),
+                token.revokedAt ?? row.lastAt <= row.lastAt
+            else { return nil }
             (view.token, view.tokenName) = (id.description, token.name)
             view.application = token.application
         }

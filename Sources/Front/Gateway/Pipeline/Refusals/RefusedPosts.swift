@@ -46,16 +46,14 @@ package struct RefusedPosts: Sendable {
     /// Counts a request that was refused without a credential, if it was meant to record events. Its
     /// token may be unread or in the wrong place, so any real one in its bytes names the sender.
     package mutating func count(
-        _ reason: String, ofUnidentified head: HTTPHead, _ bytes: Span<UInt8>, at time: Moment,
+        _ reason: String, ofUnidentified head: HTTPHead, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) {
         guard Self.isPost(head, bytes, state.router) else { return }
-        let request = head.methodRange.lowerBound..<bytes.count
-        for token in TokenRedaction.tokens(in: bytes, request, limit: Self.tokenTries) {
-            var authenticator = Authenticator()
-            guard let id = (try? authenticator.identify(token, at: time, state))?.id else {
-                continue
-            }
+        // Without its zeros, a token in UTF-16 is found too.
+        let request = bytes.copy(head.methodRange.lowerBound..<bytes.count).filter { $0 != 0 }
+        for token in TokenRedaction.tokens(in: request, limit: Self.tokenTries) {
+            guard let id = Self.holder(of: token, state) else { continue }
             let isHidden =
                 reason == Refusal(.invalidToken).lossReason
                 && Credential.bearer(head, bytes) ?? token != token
@@ -63,6 +61,13 @@ package struct RefusedPosts: Sendable {
                 "invalid-token (a header `Authorization: Bearer` with another value hides this token)"
             return count(isHidden ? hidden : reason, of: id, state)
         }
+    }
+
+    /// The id of a token or session whose secret is right, also if the token is revoked or has expired.
+    private static func holder(of token: [UInt8], _ state: GatewayState) -> TokenID? {
+        let reason = RefusedAttempt(token: token, from: RequestSource.local.address, state).reason
+        return reason == .unknown || reason == .wrongSecret
+            ? nil : TokenText(parsing: token.span)?.id
     }
 
     /// Also true for requests that miss the route, as `…/create.json` or a GET does.
