@@ -194,7 +194,8 @@ struct ReplayQuery: Sendable {
     var request: HTTPRequest {
         let hasOutcome: Bool = conditions.contains { $0.name == "outcome" }
         return HTTPRequest(
-            target: target, hasQuery: !text.isEmpty || hasOutcome,
+            target: target, headers: isExport ? [] : [("Prefer", "closing-row")],
+            hasQuery: !text.isEmpty || hasOutcome,
             confirmedFlags: (asOf == nil ? [] : ["as-of"])
                 + (writtenBy == nil ? [] : ["written-by"]) + (fields == nil ? [] : ["fields"]))
     }
@@ -233,14 +234,14 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     static var rowLimit: Int { 4 * 1_024 * 1_024 }
     /// The idle time after which `--follow` reconnects, because the connection may be dead.
     static var followNanoseconds: UInt64 { 60_000_000_000 }
-    /// The prefix of an export's last line.
-    private static var exportEnd: [UInt8] { Array("{\"export\":".utf8) }
+    /// The prefix of the last line of an export or a replay.
+    private var closingRow: [UInt8] { Array("{\"\(query.isExport ? "export" : "replay")\":".utf8) }
 
     private let client: HTTPClient
     private var query: ReplayQuery
     private var output: Output
     private var patience: Patience
-    /// Whether the export's last line has arrived.
+    /// Whether the closing row has arrived.
     private var isWhole = false
     private(set) var hasRows: Bool = false
     private var hasWarned: Bool = false
@@ -282,6 +283,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         let idle = query.isFollowing ? Self.followNanoseconds : HTTPClient.idleNanoseconds
         var bytes: [UInt8] = []
         var hasBegun: Bool = false
+        var hasClosingRow: Bool = query.isExport
         do {
             let head = try client.send(query.request)
             guard head.status == 200 else {
@@ -298,6 +300,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             try keepQueryTime(of: head)
             if query.wantsRemovals { try confirmRemovals(head) }
             hasBegun = true
+            if head.value("daybook-closing-row") != nil { hasClosingRow = true }
             if query.isExport, let until = head.value("daybook-until").flatMap({ UInt64($0) }) {
                 query.until = until
                 output.expect(until: until)
@@ -314,13 +317,16 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 try printWhole(&bytes)
             }
         } catch let failure as HTTPFailure {
+            // The rows before a closing row have not moved `query.from`, and must not be read again.
+            if isWhole { return nil }
             if hasBegun { damage.noteBreak() } else { damage.noteFailure(nil) }
             return Interruption(reason: "\(failure)")
         }
         damage.noteProgress()
         guard bytes.isEmpty else { return Interruption(reason: "the last row is incomplete") }
-        guard !query.isExport || isWhole else {
-            return Interruption(reason: "the export's last line is missing")
+        guard !hasClosingRow || isWhole else {
+            let stream = query.isExport ? "export" : "replay"
+            return Interruption(reason: "the \(stream)'s last line is missing")
         }
         let isOver = !query.isFollowing || query.until != nil
         return isOver ? nil : Interruption(reason: "the stream ended")
@@ -362,11 +368,11 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         }
         let start = bytes[..<feed].lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
         var next = query.from
-        isWhole = query.isExport && bytes[start...].starts(with: Self.exportEnd)
-        if isWhole {
+        isWhole = bytes[start...].starts(with: closingRow)
+        if isWhole, query.isExport {
             let (leftOut, countsErasures) = try Self.removals(in: Array(bytes[start..<feed]))
             output.report(leftOut, countsErasures: countsErasures)
-        } else {
+        } else if !isWhole {
             let last = try JSONAnswer(Array(bytes[start..<feed]))
             guard let sequence = UInt64(last.text("sequence", last.document.root)), sequence < .max
             else {

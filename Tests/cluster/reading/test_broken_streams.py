@@ -29,10 +29,11 @@ PLAIN_NGINX = "proxy_max_temp_file_size 0; client_body_buffer_size 1m;"
 
 
 class Site:
-    def __init__(self, server, proxy):
+    def __init__(self, server, proxy, outer_proxy):
         self.server = server
-        self.proxy_url = f"http://127.0.0.1:{proxy}"
-        self.ways = {"1.0": ("--http1.0", server.url), "1.1": ("--http1.1", server.url), "nginx": ("--http1.1", self.proxy_url)}
+        # The inner of two proxies ends a broken stream in order, so only a closing row tells.
+        self.urls = [server.url, *(f"http://127.0.0.1:{port}" for port in (proxy, outer_proxy))]
+        self.ways = {"1.0": ("--http1.0", server.url), "1.1": ("--http1.1", server.url), "nginx": ("--http1.1", self.urls[1])}
         # Each line is refused at length.
         self.lines = server.directory / "lines"
         self.lines.write_bytes(json_lines([{"a": 1}] * 20_000))
@@ -59,14 +60,18 @@ def site(start_cluster, scratch):
         sizes = "for name in rmem wmem; do echo 16384 16384 16384 > /proc/sys/net/ipv4/tcp_$name; done"
         finished(["sh", "-ec", f"ip link set lo mtu 1500 up; {sizes}"])
         flags = ("--segment-bytes", "1048576", "--uncompressed-segments", "all", "--checkpoint-every-s", "1")
-        server, proxy = start_cluster(serve=True, flags=flags), allocate(1)
+        server, proxy = start_cluster(serve=True, flags=flags), allocate(2)
         for first in range(0, EVENT_COUNT, 500):
             numbers = range(first, first + 500)
             server.append(event(f"{number:0250}", application="planox2", notes=["x" * 400]) for number in numbers)
         server.seal()
         until(lambda: server.view()[1]["signed_events"] >= EVENT_COUNT, TIMEOUT, "the events are signed")
-        with nginx(scratch, proxy, server.port, settings=PLAIN_NGINX):
-            yield Site(server, proxy)
+        (scratch / "outer").mkdir()
+        with (
+            nginx(scratch, proxy, server.port, settings=PLAIN_NGINX),
+            nginx(scratch / "outer", proxy + 1, proxy, settings=PLAIN_NGINX),
+        ):
+            yield Site(server, proxy, proxy + 1)
 
 
 @contextlib.contextmanager
@@ -117,8 +122,7 @@ class TestBrokenStreams:
 
     def test_commands_resume_after_a_kill(self, site):
         server = site.server
-        urls = (server.url, site.proxy_url)
-        with begun({(words, url): site.command(words, url) for words in COMMANDS for url in urls}) as processes:
+        with begun({(words, url): site.command(words, url) for words in COMMANDS for url in site.urls}) as processes:
             server.kill()
             server.restart()
             for name, process in processes.items():
@@ -132,7 +136,7 @@ class TestBrokenStreams:
         flip(paths[len(paths) // 2], 100_000)
         server.restart()
         processes = {request: site.curl(*request, server.admin_token) for request in site.requests() if request[1] == "GET"}
-        for url in (server.url, site.proxy_url):
+        for url in site.urls:
             processes |= {(words, url): site.command((*words, "--wait", "1"), url) for words in COMMANDS}
         for name, process in processes.items():
             with process:

@@ -87,10 +87,13 @@ enum ReplayRoutes {
         if let format, !["ndjson", "cloudevents"].contains(format) {
             faults.append(ParameterFault("format", .unrecognized, "ndjson or cloudevents"))
         }
-        return StreamForm(
+        var form = StreamForm(
             isEventStream: EventStream.isAccepted(request.head, bytes),
             isCloudEvents: format == "cloudevents",
             keepsAlive: request.query.flag("keep_alive", &faults))
+        form.hasClosingRow =
+            !form.isEventStream && request.head.preference("closing-row", in: bytes) != nil
+        return form
     }
 
     /// The last event that a reconnecting EventSource saw, and the moment of its relative times. They

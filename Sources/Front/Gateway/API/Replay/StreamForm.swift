@@ -26,6 +26,8 @@ package struct StreamForm: Sendable {
     let keepsAlive: Bool
     /// Whether rows are reduced to an `ErasureListing`.
     var isErasureListing: Bool = false
+    /// Whether lines of rows end with a last one that says so. A proxy may hide a broken connection.
+    var hasClosingRow: Bool = false
     /// Whether the reader wants no `written_by_name`.
     package var omitsNames: Bool = false
     /// nil unless the reader has chosen the members of its rows.
@@ -76,7 +78,7 @@ package struct StreamForm: Sendable {
     /// Bytes that it keeps until there are more.
     package var heldBytes: Int { archive?.heldBytes ?? 0 }
 
-    /// Whether it has rows and no ending.
+    /// Whether it has rows, and no ending with counts.
     var isBare: Bool { if case .rows = content { true } else { false } }
 
     /// False if its bytes may depend on where slices end, like the parts of a tar, or the removals that a
@@ -110,6 +112,7 @@ package struct StreamForm: Sendable {
         case .rows:
             return [("Cache-Control", "no-store"), ("X-Accel-Buffering", "no")]
                 + FieldsParameter.headers(of: fields)
+                + (hasClosingRow ? [("Daybook-Closing-Row", "true")] : [])
         case .page: return [("Cache-Control", "no-store")]
         case .export(let export): format = export.format.rawValue
         case .archive: format = "tar"
@@ -151,7 +154,7 @@ package struct StreamForm: Sendable {
     ) -> [UInt8] {
         var output: [UInt8] = []
         switch content {
-        case .rows: break
+        case .rows: if hasClosingRow { output += "{\"replay\":\"complete\"}\n".utf8 }
         case .page(var page): page.finish(before: place, horizon: horizon, &output)
         case .export(var export):
             export.report(leftOut)
