@@ -9,7 +9,8 @@ import pytest
 from support.access_model import APPLICATIONS, PERMISSIONS, User, abilities
 from support.access_site import AccessSite
 from support.amounts import ROUND
-from support.harness import SEED
+from support.cluster import TIMEOUT
+from support.harness import SEED, until
 from support.mock_provider import CLIENT_ID, MockProvider
 from support.releases import BY_VERSION, program
 
@@ -252,6 +253,7 @@ def walk(start_cluster, scratch, seed, rounds, **release):
     with MockProvider(scratch) as provider:
         cluster = start_cluster(nodes=1, gateway_flags=(*provider.flags, "--loops", "1"), **release)
         cluster.offline("target", "create-key", "--genesis", cluster.genesis)
+        until(lambda: cluster.call("GET", "/v1/targets")["has_key"], TIMEOUT, "the first gateway reads the key")
         cluster.start("b")
         cluster.until_ready("b")
         with contextlib.closing(AccessSite(cluster, provider, seed, has_reports=not release)) as site:

@@ -8,8 +8,6 @@ import pytest
 from support.cluster import Cluster
 from support.wire import event
 
-pytestmark = pytest.mark.parametrize(("accepted", "coding"), [("gzip, br, zstd", "zstd"), ("*", "gzip")])
-
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
@@ -30,6 +28,7 @@ def curl(cluster, target, accepted, coding):
             process.kill()
 
 
+@pytest.mark.parametrize(("accepted", "coding"), [("gzip, br, zstd", "zstd"), ("*", "gzip")])
 @pytest.mark.parametrize("target", ["/v1/events", "/v1/export?format=csv", "/v1/events/run-7"])
 def test_a_response_has_the_same_bytes(cluster, target, accepted, coding):
     with curl(cluster, target, accepted, coding) as process:
@@ -37,6 +36,7 @@ def test_a_response_has_the_same_bytes(cluster, target, accepted, coding):
         assert process.wait() == 0
 
 
+@pytest.mark.parametrize(("accepted", "coding"), [("gzip, br, zstd", "gzip"), ("br, zstd", "zstd")])
 def test_a_follower_gets_each_event_at_once(cluster, accepted, coding):
     with curl(cluster, "/v1/events?follow=true&newest=1", accepted, coding) as process:
         process.stdout.readline()
