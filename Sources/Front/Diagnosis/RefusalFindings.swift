@@ -11,8 +11,8 @@ extension ClusterExamination {
                 .eventsRefused, subject: sender.token ?? sender.application,
                 problem: "Posts by \(sender.title) keep being refused"
                     + (gateway.map { " at \($0.url)" } ?? "")
-                    + ": \(sender.count) since \(RFC3339.text(sender.firstAt)), the last with "
-                    + "\(sender.lastReason).",
+                    + ": \(sender.lastReason), the last of \(sender.count) refusals since "
+                    + "\(RFC3339.text(sender.firstAt)).",
                 meaning: "The refused events are not recorded, and Daybook has no copy of them. "
                     + "Correct the program or its token, and post them again. Without further "
                     + "refusals, this warning ends at \(RFC3339.text(sender.reportedUntil)).",

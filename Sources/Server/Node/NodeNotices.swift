@@ -67,11 +67,6 @@ extension NodeServer {
             log.write(.warning, "got something else than was asked for", [("peer", "\(peer)")])
         case .compacted(let index, let text):
             log.write(.info, "compacted", [("entry", "\(index)"), ("what", text)])
-        case .miswritten(let file):
-            log.write(
-                .warning,
-                "the disk returned a new segment wrong: keeps the old file, and tries again",
-                [("file", file)])
         case .compactionFailed(let index, let reason):
             log.write(
                 .warning, "takes no part in a compaction",
@@ -82,7 +77,7 @@ extension NodeServer {
                 [("entry", "\(index)")])
         case .yields, .leadsWithDisputedClock: warn(event)
         case .diskLow, .logAhead, .tooLong, .treeDiffers: warn(event)
-        case .compactionsUndone, .logKeyDiffers: warn(event)
+        case .compactionsUndone, .logKeyDiffers, .miswritten: warn(event)
         case .integrity(let notice): notice.write(to: log)
         case .sealed(let index): log.write(.info, "sealed a segment", [("entry", "\(index)")])
         case .membersChange(let index):
@@ -114,6 +109,11 @@ extension NodeServer {
             log.write(
                 .warning, "no member has the files of the last compactions; they are undone",
                 [("after_entry", "\(kept)")])
+        case .miswritten(let file):
+            log.write(
+                .warning,
+                "the disk returned a new segment wrong: keeps the old file, and tries again",
+                [("file", file)])
         case .diskLow(true, let free):
             log.write(
                 .warning, "short of disk: events are not taken", [("free_bytes", "\(free)")])

@@ -210,7 +210,7 @@ def refused_events(site):
     server = site.cluster
     for number in range(10):
         assert server.post(f"run-{number}", notes="done").status == 400
-    assert "keep being refused: 10 since" in site.message(1) and "notes: wrong type" in site.message(1)
+    assert "Reason: invalid-param (notes: wrong type" in site.message(1) and "of 10 refusals" in site.message(1)
     server.run("token", "revoke", server.token.split("_")[2])
     assert site.message(2).startswith("Daybook, no longer seen: Posts by the token")
 

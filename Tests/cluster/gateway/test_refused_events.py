@@ -43,7 +43,7 @@ class TestRefusedEvents:
         until_failing(cluster, "orders", 50)
         assert list(senders(cluster)) == ["orders"]
         said = " ".join(cluster.run("doctor", code=1).stdout.split())
-        assert "(orders) of planox2 keep being refused: 50 since" in said and "notes: wrong type" in said
+        assert "(orders) of planox2 keep being refused: invalid-param (notes: wrong type" in said and "of 50 refusals" in said
         assert 'daybook_findings{finding="events-refused"' in ask(cluster.port, "GET", "/metrics").body.decode()
         assert cluster.log("a").count("events keep being refused") == 1
         assert "failing_senders" not in cluster.call("GET", "/v1/cluster", token=token)
