@@ -142,7 +142,9 @@ class TestThreeHosts:
     @pytest.mark.long_only
     def test_clients_of_the_load_balancer_do_not_notice_a_killed_gateway(self, site):
         site.run(balancer_step("tls issue"))
-        settings = guide("listen daybook", "load-balancer")
+        # These hosts have no name server, so the guide says to leave out the resolvers.
+        settings = replaced(guide("listen daybook", "load-balancer"), {" resolvers daybook": ""})
+        settings = settings[settings.index("listen daybook") :]
         site.run(f"cat >> /etc/haproxy/haproxy.cfg <<'END'\n{settings}END\nsystemctl restart haproxy")
         for host in HOSTS:
             site.run(balancer_step("TRUSTED_PROXY"), host)

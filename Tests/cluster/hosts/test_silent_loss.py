@@ -125,6 +125,8 @@ def test_readers_and_posts_go_on_at_another_host(hosts):
     for gateway in "cd":
         hosts.stop(gateway)
     hosts.start_balancer()
+    log = hosts.directory / "logs" / "services.log"
+    until(lambda: all(f"daybook/{name} is DOWN" in log.read_text() for name in ("db2", "db3")), TIMEOUT, "only b is up")
     readers = [hosts.follow(f"https://127.0.0.11:{PORT},https://127.0.0.12:{PORT}"), hosts.follow("https://127.0.0.1:443")]
     until_read(readers, "probe")
     with hosts.connect() as kept:
