@@ -9,7 +9,7 @@ from support.files import SCALED_SEGMENTS, fill, flip, segments
 from support.harness import until
 from support.outages import follower, until_said
 from support.stored_files import NO_COMPRESSION
-from support.wire import ask
+from support.wire import Closed, ask
 
 MEGABYTES = 40
 CHUNK_BYTES = 65536
@@ -43,7 +43,11 @@ def everything(cluster):
     """All events; a gateway that is told to come again for a while is asked again."""
 
     def whole():
-        response = cluster.ask("GET", "/v1/events", token=cluster.token)
+        try:
+            response = cluster.ask("GET", "/v1/events", token=cluster.token)
+        except Closed:
+            # The stream broke off at a later place, which the node has yet to repair.
+            return None
         assert response.status in (200, 500, 503)
         return response.lines if response.status == 200 else None
 
