@@ -59,7 +59,8 @@ class TestFullDisk:
         box.run("doctor", full, "--to", "none").expect(1, "no room")
         assert "No space left" in recorded(box, full)["failure"]
         keep = re.search(r"--keep (\d+)", said)[1]
-        night(box, full, keep).expect(0, "4 backups kept, 1 removed")
+        # Within the same second, the new backup would get the name of the removed one.
+        night(box, full, keep, **clock_after(1)).expect(0, "4 backups kept, 1 removed")
         assert dated(full)[:-1] == before[1:]
 
     def test_days_of_failures_remove_nothing_that_is_to_be_kept(self, box, full):

@@ -65,7 +65,7 @@ def site(start_cluster, scratch):
             numbers = range(first, first + 500)
             server.append(event(f"{number:0250}", application="planox2", notes=["x" * 400]) for number in numbers)
         server.seal()
-        until(lambda: server.view()[1]["signed_events"] >= EVENT_COUNT, TIMEOUT, "the events are signed")
+        until(lambda: server.view()[1].get("signed_events", 0) >= EVENT_COUNT, TIMEOUT, "the events are signed")
         (scratch / "outer").mkdir()
         with (
             nginx(scratch, proxy, server.port, settings=PLAIN_NGINX),

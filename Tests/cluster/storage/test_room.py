@@ -280,4 +280,4 @@ def test_a_compaction_ends_while_erasures_keep_arriving(cluster, rng):
     # An erasure is signed without waiting for the next regular checkpoint.
     end = cluster.status()["next_sequence"]
     cluster.call("POST", "/v1/erasures", {"unique_id": "e3999", "reason": "r"})
-    until(lambda: cluster.view()[1]["signed_events"] > end, 120, "the erasure is signed")
+    until(lambda: cluster.view()[1].get("signed_events", 0) > end, 120, "the erasure is signed")
