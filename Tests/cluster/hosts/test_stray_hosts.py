@@ -7,7 +7,7 @@ import time
 import pytest
 from support.cluster import TIMEOUT
 from support.fake_clock import HOUR, FakeClock
-from support.harness import until
+from support.harness import accepts, until
 from support.serve_hosts import ServeHosts, gateway_of
 
 
@@ -43,6 +43,7 @@ def test_a_clone_leaves_its_original_the_vote(hosts, original):
         hosts.until_serving(4)
         hosts.start(2)
     until(lambda: "a copy of a host that still runs" in hosts.log(4), TIMEOUT, "the clone stands aside")
+    until(lambda: accepts(hosts.gateway_port("d")), TIMEOUT, "the clone listens again")
     assert hosts.post("to-the-clone", to="d").status == 503
     hosts.stop(3)
     assert hosts.post("needs-the-original").status == 200
