@@ -93,6 +93,33 @@ uint32_t daybook_crc32c(uint32_t checksum, const void *bytes, size_t count) {
         : daybook_crc32c_portable(checksum, bytes, count);
 }
 
+#elif defined(__aarch64__)
+
+#include <sys/auxv.h>
+
+// The instructions are optional before ARMv8.1, so only this function may use them.
+#if defined(__clang__)
+#define CRC_TARGET __attribute__((target("crc")))
+#else
+#define CRC_TARGET __attribute__((target("+crc")))
+#endif
+
+CRC_TARGET static uint32_t crc32c_by_instruction(uint32_t checksum, const uint8_t *next, size_t count) {
+    uint32_t value = ~checksum;
+    for (uint64_t word; count >= 8; next += 8, count -= 8) {
+        memcpy(&word, next, 8);
+        __asm__("crc32cx %w0, %w0, %x1" : "+r"(value) : "r"(word));
+    }
+    while (count-- > 0) __asm__("crc32cb %w0, %w0, %w1" : "+r"(value) : "r"((uint32_t)*next++));
+    return ~value;
+}
+
+uint32_t daybook_crc32c(uint32_t checksum, const void *bytes, size_t count) {
+    return getauxval(AT_HWCAP) & HWCAP_CRC32
+        ? crc32c_by_instruction(checksum, bytes, count)
+        : daybook_crc32c_portable(checksum, bytes, count);
+}
+
 #else
 
 uint32_t daybook_crc32c(uint32_t checksum, const void *bytes, size_t count) {
