@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 import PackageDescription
 
 // Three rings (docs/ARCHITECTURE.md): words and bytes know nothing; deciders are pure; drivers own
@@ -44,8 +44,8 @@ let groups: [String: [String]] = [
     ],
     "Cluster": ["Consensus", "Ledger", "PeerWire", "Reading", "Replica", "Restoration"],
     "Front": [
-        "CConsole", "ClusterClient", "Delivery", "Diagnosis", "ExportFormat", "ExportVerification",
-        "Gateway", "Monitoring",
+        "CConsole", "ClusterClient", "Delivery", "Diagnosis", "Enrolment", "ExportFormat",
+        "ExportVerification", "Gateway", "Monitoring",
     ],
     "Testing": ["BugZoo", "ModelCheck", "Sampling", "Simulation"],
 ]
@@ -78,7 +78,8 @@ let fuzzProgram: Target = program(
     "fuzz", path: "tools/fuzzer",
     imports: [
         "Bytes", "Columns", "Compression", "Consensus", "Crypto", "Delivery", "Diagnosis",
-        "EventFiles", "ExportFormat", "ExportVerification", "FileMakerLogs", "Gateway", "HTTPWire",
+        "Enrolment", "EventFiles", "ExportFormat", "ExportVerification", "FileMakerLogs", "Gateway",
+        "HTTPWire",
         "ImportSuggestions", "JSON", "Ledger",
         "Maintenance", "Monitoring", "PeerWire", "Queries", "Reading", "Records", "Replica",
         "RevisionTables", "SegmentLog", "Simulation", "Tar", "Times", "Transparency",
@@ -200,12 +201,13 @@ let package = Package(
                 "Monitoring", "PeerWire", "Records", "Times",
             ]),
         module("Diagnosis", imports: ["Bytes", "JSON", "Records", "Times"]),
+        module("Enrolment", imports: ["BugZoo", "Bytes", "Crypto", "Records"]),
         module("ExportFormat", imports: ["Bytes", "Crypto", "JSON", "PeerWire", "Records", "Tar"]),
         module(
             "Gateway",
             imports: [
                 "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "Diagnosis",
-                "ExportFormat",
+                "Enrolment", "ExportFormat",
                 "HTTPWire", "JSON", "Ledger", "Monitoring", "PeerWire", "Queries", "Records",
                 "SegmentLog", "Times", "Transparency",
             ]),
@@ -219,8 +221,8 @@ let package = Package(
             "Server",
             imports: [
                 "Bytes", "CConsole", "ClusterClient", "Columns", "Compression", "Consensus",
-                "Crypto", "Delivery", "Diagnosis", "Gateway", "HTTPWire", "JSON", "Ledger", "Linux",
-                "Maintenance",
+                "Crypto", "Delivery", "Diagnosis", "Enrolment", "Gateway", "HTTPWire", "JSON",
+                "Ledger", "Linux", "Maintenance",
                 "Monitoring", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
                 "SegmentLog", "Times", "Transparency",
             ]),
@@ -262,7 +264,8 @@ let package = Package(
             "daybook",
             imports: [
                 "Bytes", "ClientCommands", "Columns", "CommandLine", "Consensus", "Crypto",
-                "Delivery", "Diagnosis", "EventFiles", "Gateway", "HTTPWire", "JSON", "Linux",
+                "Delivery", "Diagnosis", "Enrolment", "EventFiles", "Gateway", "HTTPWire", "JSON",
+                "Linux",
                 "Maintenance", "Records", "Replica", "Restoration", "RevisionTables",
                 "SegmentInspection", "SegmentLog", "Server", "StoreCommands", "Tar", "Transparency",
             ]),
@@ -354,6 +357,7 @@ let package = Package(
         tests(
             of: "ExportVerification",
             imports: ["Bytes", "Crypto", "ExportFormat", "Records", "Tar", "Transparency"]),
+        tests(of: "Enrolment", imports: ["BugZoo", "Bytes", "Crypto", "Records", "Simulation"]),
         tests(of: "Linux", imports: ["Crypto", "SegmentLog"]),
         tests(of: "ModelCheck", imports: ["Consensus", "Records"]),
         tests(

@@ -1,16 +1,14 @@
-package import Linux
+import Linux
 import Records
 
 /// A node and a gateway in one process, joined by a socket pair: `daybook serve`.
 package enum EmbeddedServer {
     /// Runs both on this thread and one more until they are stopped, and throws what the first of
-    /// them failed with. The gateway's first member is that node. `onStart` is told the gateway's
-    /// port, what ends the run, and what gives it another certificate.
+    /// them failed with. The gateway's first member is that node. `onStart` gets the gateway before
+    /// its loop runs.
     package static func run(
         _ node: NodeConfiguration, _ gateway: GatewayConfiguration,
-        onStart: (
-            UInt16, @escaping @Sendable () -> Void, @escaping @Sendable (TLSContext) -> Void
-        ) throws -> Void
+        onStart: (GatewayServer) throws -> Void
     ) throws {
         var (node, gateway) = (node, gateway)
         let port = try InProcessPort(node: gateway.members[0].id)
@@ -27,7 +25,7 @@ package enum EmbeddedServer {
             if halves.node, halves.gateway { Supervisor.present.ready("listens on \(listen)") }
         }
         try nodeThread.start(node, onReady: { noteReady(true) }, onFailure: gatewayServer.stopper)
-        try onStart(try gatewayServer.localPort(), gatewayServer.stopper, gatewayServer.renewer)
+        try onStart(gatewayServer)
         noteReady(false)
         try gatewayServer.run()
         try nodeThread.stop()

@@ -11,6 +11,8 @@ package struct RenewalState: Equatable, Sendable {
     /// Reasons why certificates cannot be renewed, by file.
     package var errors: [String: String] = [:]
     package var webAuthority: TLSCertificate?
+    /// The names of `--cluster-hosts` and `--shared-name` that the web authority does not permit.
+    package var refusedNames: [String] = []
     /// Whether it renews its node's certificate. The other nodes are then taken to do so too.
     package var coversNodes: Bool = false
 

@@ -42,7 +42,9 @@ final class EmbeddedService {
         let ended = try Mailbox<String?>(isBlocking: true)
         let thread = try Thread.start(name: "embedded") { [gateway] in
             do {
-                try EmbeddedServer.run(node, gateway) { port, stop, _ in started.put((port, stop)) }
+                try EmbeddedServer.run(node, gateway) {
+                    started.put((try $0.localPort(), $0.stopper))
+                }
                 ended.put(nil)
             } catch {
                 ended.put("\(error)")

@@ -105,6 +105,8 @@ struct DoctorTests {
         case .hostUnusable: root(#""clients":{"hosts":[{"node":2,"state":"name-missing"}]}"#)
         case .sharedNameIncomplete: root(#""clients":{"only_listed":1}"#)
         case .hostExcluded: root(#""host_excluded":"removed""#)
+        case .hostNotJoined, .volumeReplaced, .httpsIncomplete:
+            root(#""enrolment_findings":[{"finding":"\#(kind.rawValue)"}]"#)
         case .settingsDiffer:
             root(#""shared_settings":["A"],"clients":{"hosts":[{"node":2,"setup":{}}]}"#)
         case .diskWentBack: node(#""disk_went_back":true"#)
@@ -163,6 +165,22 @@ struct DoctorTests {
         let found = try findings(second: second, others: others, root: root)
         let alsoSilent = kind == .noMajority ? ["node-silent"] : []
         #expect(Set(found.map(\.name)) == Set([kind.rawValue] + alsoSilent))
+    }
+
+    @Test(arguments: FindingKind.allCases)
+    func `advice for a container names nothing of systemd or the package`(kind: FindingKind) throws
+    {
+        let (second, others, root) = Self.trouble(kind)
+        let container = #""serve":true,"installation":{"container":true,"host_list":true},"#
+        let found = try findings(second: second, others: others, root: root + container)
+        #expect(!found.isEmpty)
+        for text in found.map({ $0.meaning + " " + $0.command }) {
+            for word in [
+                "systemctl", "journalctl -u", ".conf", "daybook host", "cron", "sudo",
+            ] {
+                #expect(!text.contains(word), "\(text)")
+            }
+        }
     }
 
     @Test func `mail that is owed for a moment, and a sink that has all, are no trouble`() throws {

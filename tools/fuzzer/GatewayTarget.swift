@@ -98,7 +98,7 @@ import Records
         }
         switch admission {
         case .respond(let answer): check(answer)
-        case .live, .ready, .metrics, .askProvider: break
+        case .live, .ready, .member, .metrics, .askProvider: break
         case .append:
             precondition(isKnown, "let in without a token")
             checkRecords(core.features.events.draft)

@@ -1,6 +1,8 @@
 import Bytes
 import Consensus
+import Crypto
 import Diagnosis
+import Enrolment
 import Gateway
 import HTTPWire
 import JSON
@@ -15,7 +17,7 @@ enum Target: String, CaseIterable {
     case http, json, base64, time, cron, frames, gateway, queries, language, columns, index
     case export, tar, proof, line, removal
     case table, logs, state
-    case discovery, token, status, invitation
+    case discovery, token, status, invitation, enrolment
 
     @MainActor private static let proofs: ProofTrial = .init()
     @MainActor private static let block: BlockTrial? = try? BlockTrial(seed: 2, count: 20)
@@ -26,6 +28,7 @@ enum Target: String, CaseIterable {
         case .json: Self.json(input)
         case .status: Self.status(input)
         case .invitation: Self.invitation(input)
+        case .enrolment: Self.enrolment(input)
         case .base64: Self.base64(input)
         case .time: Self.time(input)
         case .cron: Self.cron(input, &random)
@@ -77,6 +80,23 @@ enum Target: String, CaseIterable {
             guard let line = try? InvitationLine(parsing: text) else { continue }
             precondition(line.text.utf8.elementsEqual(text), "an invitation has two spellings")
         }
+    }
+
+    /// Without the secret, no input gets a response. The input is also tried with the right key, and a
+    /// request that then parses gets a response of its own nonce.
+    private static func enrolment(_ input: [UInt8]) {
+        let secret = [UInt8](repeating: 1, count: EnrolmentHost.secretBytes)
+        let salt = [UInt8](repeating: 2, count: SecretKey.nonceByteCount)
+        let host = EnrolmentHost(
+            name: "db1", hosts: ["db1", "db2", "db3"], secret: secret, release: "",
+            process: .unknown)
+        precondition(host.response(to: input, salt: salt) == nil, "a forged request is answered")
+        let key = SecretKey(for: "daybook enrolment", from: secret)
+        let request = key.encrypt(input, label: Array("request".utf8), nonce: salt)
+        let response = host.response(to: request, salt: salt)
+            .flatMap { key.decrypt($0, label: Array("response".utf8)) }
+            .flatMap(EnrolmentMessage.init(parsing:))
+        precondition(response?.nonce == EnrolmentMessage(parsing: input)?.nonce, "another nonce")
     }
 
     /// What is decoded is encoded to a text that decodes to the same, in both alphabets.

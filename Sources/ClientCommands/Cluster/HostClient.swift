@@ -53,10 +53,10 @@ package struct HostClient {
     }
 
     /// A client that sends nothing unless the server at `address` has the key with this hash.
-    package init(address: String, pin: [UInt8]) throws {
+    package init(address: String, pin: [UInt8], token: String? = nil) throws {
         var endpoint = try Endpoint("https://" + address)
         endpoint.fingerprint = pin
-        client = try HTTPClient([endpoint], token: nil)
+        client = try HTTPClient([endpoint], token: token)
         isLocal = false
     }
 
@@ -71,21 +71,29 @@ package struct HostClient {
         return (Member.list("nodes", in: json), ClusterView(json))
     }
 
-    /// The highest number that a removed member had. No expiry removes these records.
-    package func highestRemovedNode() throws -> UInt32 {
+    /// The members that were removed. No expiry removes these records.
+    package func removals() throws -> [(node: UInt32, time: Timestamp)] {
         let request = HTTPRequest(
             target: "/v1/events?resource=administration&unique_id=members/delete")
-        guard let rows = try? client.answer(to: request) else {
+        return try client.answer(to: request).split(separator: 0x0A).compactMap { line in
+            let row = try JSONAnswer(Array(line))
+            guard let node = UInt32(row.text("subject", row.document.root)),
+                let time = RFC3339.timestamp(row.text("recorded_at", row.document.root))
+            else { return nil }
+            return (node, time)
+        }
+    }
+
+    /// The highest number that a removed member had.
+    package func highestRemovedNode() throws -> UInt32 {
+        guard let removals = try? removals() else {
             // Damage must not prevent a replacement. Each invited number has taken an entry of the log.
             Warnings.print(
                 "warning: the records of removed members cannot be read, so new ones get high numbers"
             )
             return UInt32(min(try status().view.commit, 1 << 31))
         }
-        return try rows.split(separator: 0x0A).compactMap { line in
-            let row = try JSONAnswer(Array(line))
-            return UInt32(row.text("subject", row.document.root))
-        }.max() ?? 0
+        return removals.map(\.node).max() ?? 0
     }
 
     /// Posts to `/v1/cluster/PATH`.

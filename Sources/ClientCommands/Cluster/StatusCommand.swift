@@ -72,7 +72,7 @@ package enum StatusCommand {
     ) -> (text: String, serves: Bool) {
         let low = view.nodes.filter { $0.hasDiskRoom == false }.map { "\($0.id)" }.joined(
             separator: ", ")
-        let serves = view.serves && !view.disksAreFull
+        let serves = view.serves && !view.disksAreFull && !view.isFounding
         let obstacle: String =
             view.disksAreFull
             ? "too little room on the disk of node \(low)" : LinkText.noService(view)

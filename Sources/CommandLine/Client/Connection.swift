@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import HTTPWire
 import JSON
 import Linux
@@ -55,7 +56,10 @@ package enum TokenSource {
                 login().map { "add --as \(ShellWord.quoted($0)) to use that saved login, " } ?? ""
             throw UsageError(
                 "no token: \(saved)give --token-file FILE, or set DAYBOOK_TOKEN. The administrator's token "
-                    + "is the file admin-token in the server's data directory")
+                    + "is the file admin-token in the server's data directory"
+                    + (Installation.local.hasHostList
+                        ? ". A host gets it once it has joined: `daybook health` says what it waits for"
+                        : ""))
         }
         let token = text.split(whereSeparator: \.isWhitespace)
         guard token.count == 1, token[0].utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {

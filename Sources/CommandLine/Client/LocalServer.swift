@@ -2,7 +2,8 @@ import Bytes
 package import Linux
 
 // Invariants:
-// - a server publishes only if the variable names a file, as the packaged units do
+// - a server publishes only if the variable names a file, as the packaged units and the image do, or
+//   if its nightly backups need one
 // - a file counts only while its server runs. Afterwards it keeps commands off the standard address
 // - an HTTPS server is recognized by its key's fingerprint, whatever its certificate says
 
@@ -18,15 +19,26 @@ package final class LocalServer: Sendable {
     private let lines: Locked<(url: String, pin: String)> = .init(("", ""))
     private let file: Locked<PublishedFile?> = .init(nil)
 
-    package init() {}
+    /// The file; nil if the server is not published.
+    package let path: String?
+
+    /// `fallback`: the file to use if the variable names none.
+    package init(fallback: String? = nil) {
+        path = Environment.value(Self.variable).flatMap { $0.isEmpty ? nil : $0 } ?? fallback
+    }
+
+    /// The server of this process, whether or not it has a file.
+    package var endpoint: Endpoint? {
+        lines.withLock { Self.endpoint(in: Array("\($0.url)\n\($0.pin)".utf8)) }
+    }
 
     /// Publishes the server until this object ends. nil keeps the former value. A failure is only logged.
     package func publish(url: String? = nil, _ web: TLSContext? = nil) {
-        guard let path = Environment.value(Self.variable), !path.isEmpty else { return }
         let text = lines.withLock {
             $0 = (url ?? $0.url, web.map { Hex.encode($0.fingerprint) + "\n" } ?? $0.pin)
             return $0.url + "\n" + $0.pin
         }
+        guard let path else { return }
         do throws(SystemError) {
             let new = try PublishedFile(path, Array(text.utf8))
             file.withLock { $0 = new }

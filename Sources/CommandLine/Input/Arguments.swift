@@ -172,6 +172,10 @@ package struct Arguments: Sendable {
         return changed
     }
 
+    mutating func set(_ name: String, to value: String, from origin: FlagOrigin) {
+        (values[name], origins[name]) = ([value], origin)
+    }
+
     /// Whether the toggle is set.
     package func isSet(_ name: String) -> Bool { value(name) == "true" }
 
@@ -265,6 +269,7 @@ package struct Arguments: Sendable {
             problems.append("\(error)")
         }
         if !collectsProblems, let first = problems.first { throw UsageError(first) }
+        ImageDefaults.apply(to: &self, flags: flags, environment)
         let credentials = environment("CREDENTIALS_DIRECTORY")
         for flag in flags where values[flag.name] == nil {
             if flag.isCredential, let path = credentials.map({ "\($0)/\(flag.name)" }),

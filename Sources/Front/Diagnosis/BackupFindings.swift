@@ -10,6 +10,7 @@ package struct BackupFindings {
 
     private let examination: ClusterExamination
     private let backups: BackupsView
+    private var installation: Installation { examination.installation }
 
     /// Returns nil if the status does not show backups, or none are due.
     package init?(_ examination: ClusterExamination) {
@@ -51,7 +52,9 @@ package struct BackupFindings {
         else { return [] }
         let remedy =
             first.isService
-            ? "Set BACKUP_DIRECTORY in \(Installation.settingsDirectory)/backup.conf to"
+            ? installation.makesBackups
+                ? "Put \(first.directory) on"
+                : "Set BACKUP_DIRECTORY in \(Installation.settingsDirectory)/backup.conf to"
             : "Back up to"
         return [
             "The backups in \(first.directory) are on the same disk as the events, and would be "
@@ -101,10 +104,16 @@ package struct BackupFindings {
     private var usesTimer: Bool { backups.hasTimer && examination.view.isServe }
 
     private var firstBackup: String {
-        usesTimer ? Self.startTimer : examination.daybook("backup ~/daybook-backups --keep 14")
+        let directory = installation.isContainer ? "/var/backups/daybook" : "~/daybook-backups"
+        return usesTimer ? Self.startTimer : examination.daybook("backup \(directory) --keep 14")
     }
 
     private var scheduleAdvice: String {
+        if installation.makesBackups { return "The host's log shows its nightly backups. " }
+        if installation.isContainer, examination.view.isServe {
+            return "For nightly backups, mount a volume at /var/backups/daybook, and name it with "
+                + "\(installation.setting("backup-directory")). "
+        }
         guard !backups.hasTimer else {
             return usesTimer ? "" : "docs/reference/manual-clusters.md sets up the nightly timer. "
         }
@@ -150,7 +159,8 @@ package struct BackupFindings {
         guard lateAt < examination.now else { return nil }
         let cause =
             place.isService
-            ? "`journalctl -u daybook-backup` shows whether it ran and reached Daybook."
+            ? "\(installation.makesBackups ? "The host's log" : "`journalctl -u daybook-backup`") "
+                + "shows whether it ran and reached Daybook."
             : "Check that a job runs it regularly and reaches Daybook."
         return finding(
             .backupLate, place,
@@ -183,6 +193,12 @@ package struct BackupFindings {
             && place.name == backups.destinations.first?.name
         let other =
             isInUse ? "" : " If you no longer back up there, run `daybook \(retire)` instead."
+        if place.isService, installation.makesBackups {
+            return Finding(
+                kind, subject: place.name, problem: problem,
+                meaning: meaning + other + " A host makes up for a missed backup when it starts.",
+                host: place.host, step: installation.restart(.gateway))
+        }
         return Finding(
             kind, subject: place.name, problem: problem, meaning: meaning + other,
             host: place.host, command: place.isService ? service : "")

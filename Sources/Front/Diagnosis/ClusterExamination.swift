@@ -82,7 +82,7 @@ package struct ClusterExamination {
         for node in nodes where !node.isReachable && !node.awaitsJoin { lookAtSilence(of: node) }
         for node in nodes where node.isReachable { lookAtLog(of: node) }
         lookAtLinks()
-        findings += MemberFindings(self).findings
+        findings += MemberFindings(self).findings + view.enrolmentFindings
         findings += ClientFindings(self)?.findings ?? []
         lookAtSetAsideStores()
         lookAtDamage()
@@ -147,9 +147,10 @@ package struct ClusterExamination {
 
     var lacksRoom: Bool { view.disksAreFull }
 
-    package var takesEvents: Bool { view.serves && !lacksRoom }
+    package var takesEvents: Bool { view.serves && !lacksRoom && !view.isFounding }
 
     private mutating func lookAtService() {
+        if view.serves, view.isFounding { findings.append(EnrolmentFindings.founding) }
         guard !view.serves, view.unreachedLeader == nil else { return }
         let count = "\(answeringVoters) of \(Counted.text(voters.count, "node"))"
         guard answeringVoters >= majority else {
@@ -219,10 +220,12 @@ package struct ClusterExamination {
             }
         if node.isLinkRefused { return findings.append(refused(node, meaning: meaning)) }
         let replacement =
-            view.isServe && !view.isOneProcess && view.serves
-            ? " If the host or its data is lost, run `daybook host invite --replace` with its name "
-                + "on another host. If it has a new name, run `daybook host invite --host-name NAME` on it."
-            : ""
+            !view.isServe || view.isOneProcess || !view.serves
+            ? ""
+            : installation.joinsByList
+                ? " If its data is lost, start it on an empty volume, and it joins again."
+                : " If the host or its data is lost, run `daybook host invite --replace` with its name "
+                    + "on another host. If it has a new name, run `daybook host invite --host-name NAME` on it."
         findings.append(
             Finding(
                 .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
@@ -252,10 +255,10 @@ package struct ClusterExamination {
                         + "replaced or rolled back.",
                     meaning: "Its vote does not count. "
                         + (isServe
-                            ? HostReplacement.steps(installation.dataDirectory)
+                            ? installation.replacementSteps(installation.dataDirectory)
                             : "Remove it, add it again and promote it. `daybook member --help` has the commands."),
                     command: isServe
-                        ? HostReplacement.command(node.address)
+                        ? installation.replacementCommand(node.address)
                         : daybook("member remove \(id(node))")))
         } else if node.isCutOff {
             findings.append(cutOff(node))

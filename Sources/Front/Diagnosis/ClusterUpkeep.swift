@@ -32,7 +32,7 @@ extension ClusterExamination {
                         + node.storage.damagedEntries
                         + (isLost ? ", and no reachable node has an intact copy." : "."),
                     meaning: meaning
-                        + (installation.isPackaged
+                        + (installation.isPackaged || installation.isContainer
                             ? "" : " Give the command the --data that Daybook was started with."),
                     host: host(node),
                     command: "daybook \(isLost ? "repair" : "segment verify") --data \(directory)"))

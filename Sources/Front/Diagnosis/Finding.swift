@@ -52,8 +52,18 @@ package struct Finding: Equatable, Sendable {
         meaning: String, host: String? = nil, step: Installation.Step
     ) {
         self.init(
-            kind, node: node, subject: subject, problem: problem, meaning: meaning + step.caveat,
-            host: host, command: step.command)
+            kind, node: node, subject: subject, problem: problem,
+            meaning: meaning + step.caveat(on: host), host: host, command: step.command)
+    }
+
+    /// The caveat is added only where it takes the place of the command.
+    package init(
+        name: String, problem: String, meaning: String, host: String? = nil, step: Installation.Step
+    ) {
+        self.init(
+            name: name, problem: problem,
+            meaning: meaning + (step.command.isEmpty ? step.caveat(on: host) : ""), host: host,
+            command: step.command)
     }
 
     /// Whether both are about one problem, whichever gateway has found it.

@@ -16,6 +16,9 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case hostUnusable = "host-unusable"
     case sharedNameIncomplete = "shared-name-incomplete"
     case hostExcluded = "host-excluded"
+    case hostNotJoined = "host-not-joined"
+    case volumeReplaced = "volume-replaced"
+    case httpsIncomplete = "https-incomplete"
     case settingsDiffer = "gateway-settings-differ"
     case diskWentBack = "disk-went-back"
     case damageUnmended = "damage-unmended"
@@ -89,6 +92,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .leaderUnreached, .nodeCutOff, .linkDown: "a-link-is-down"
         case .nodeStalled, .nodeTakingOver, .nodeLags: "a-node-lags"
         case .voterMissing, .learnerWaiting: "a-voter-is-missing"
+        case .hostNotJoined, .volumeReplaced: "a-listed-host-has-an-empty-volume"
         case .hostUnusable, .sharedNameIncomplete: "clients-cannot-use-a-host"
         case .diskWentBack: "a-disk-was-set-back"
         case .damageUnmended, .damageUnderRepair, .diskDamages: "damaged-files"
@@ -112,7 +116,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing,
-            .revokedTokenTried, .hostExcluded, .settingsDiffer:
+            .revokedTokenTried, .hostExcluded, .settingsDiffer, .httpsIncomplete:
             nil
         }
     }

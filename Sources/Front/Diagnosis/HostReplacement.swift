@@ -1,14 +1,23 @@
 import Bytes
 
-/// The advice for a member that runs `daybook serve` and cannot go on with its disk.
-package enum HostReplacement {
-    package static func steps(_ directory: String) -> String {
-        "To let the host join again, stop \(Installation.serve.nodeUnit) on it and move everything in \(directory) "
-            + "elsewhere. Run the command on another member, and then `daybook host join` on the host."
+// The advice for a member that runs `daybook serve` and cannot go on with its disk.
+
+extension Installation {
+    package func replacementSteps(_ directory: String) -> String {
+        guard joinsByList else {
+            return
+                "To let the host join again, stop \(Self.serve.nodeUnit) on it and move everything in \(directory) "
+                + "elsewhere. Run the command on another member, and then `daybook host join` on the host."
+        }
+        let action =
+            isContainer ? "give it an empty volume" : "move everything in \(directory) elsewhere"
+        return
+            "To let the host join again, stop it, \(action), and start it. It then joins by itself."
     }
 
-    /// `address`: the node's `host:port`, if it is known.
-    package static func command(_ address: String?) -> String {
+    /// `address`: the node's `host:port`, if it is known. Empty if the host needs no command.
+    package func replacementCommand(_ address: String?) -> String {
+        guard !joinsByList else { return "" }
         let host = address.flatMap { text in text.lastIndex(of: ":").map { String(text[..<$0]) } }
         return "daybook host invite --replace \(ShellWord.quoted(host ?? "HOST"))"
     }

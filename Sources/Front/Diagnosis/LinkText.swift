@@ -22,6 +22,7 @@ package enum LinkText {
         if let leader = view.unreachedLeader {
             return "node \(leader) leads, and this gateway does not reach it"
         }
+        if view.serves, view.isFounding { return ClusterView.foundingPhrase }
         if let leader = view.leader { return "node \(leader) leads, and does not serve yet" }
         let reached = view.voters.count(where: \.isReachable)
         guard reached == view.voters.count else {

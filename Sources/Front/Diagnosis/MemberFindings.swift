@@ -25,6 +25,7 @@ struct MemberFindings {
         let learner =
             learners.first(where: \.isInvited) ?? learners.first(where: \.isReachable)
             ?? learners.first
+        let growth = examination.installation.growth
         let remedy: (advice: String, host: String?, command: String) =
             if let learner, learner.isInvited {
                 (
@@ -37,7 +38,7 @@ struct MemberFindings {
                     examination.daybook("member promote \(learner.id)")
                 )
             } else if view.isServe {
-                ("Add a third host.", inviter, "daybook host invite HOST")
+                ("Add a third host." + growth.caveat, inviter, growth.command)
             } else {
                 ("Add a third node.", nil, "daybook member add --help")
             }
@@ -49,14 +50,17 @@ struct MemberFindings {
     }
 
     private func absent(_ node: NodeView) -> Finding {
-        Finding(
+        let isListed = examination.installation.hasHostList
+        return Finding(
             .learnerWaiting, node: "\(node.id)",
             problem: "\(examination.title(node)) was invited, but has not joined.",
             meaning: "The cluster still has \(Counted.text(voters.count, "voter"))."
                 + LinkText.lastAttempt(node)
-                + " An invitation lasts an hour. `daybook host invite` makes a new one, and "
+                + (isListed
+                    ? " If it runs, its log says why. If it has left the list, "
+                    : " An invitation lasts an hour. `daybook host invite` makes a new one, and ")
                 + "`daybook member delete \(node.id)` withdraws it.",
-            host: examination.host(node), command: "daybook host join")
+            host: examination.host(node), command: isListed ? "" : "daybook host join")
     }
 
     private func unpaired(_ node: NodeView) -> Finding {
@@ -67,7 +71,7 @@ struct MemberFindings {
             meaning:
                 "It receives all events, but cannot take over. \(voters.count + 1) voters would "
                 + "survive no more failures than \(voters.count).",
-            host: inviter, command: "daybook host invite HOST")
+            host: inviter, step: examination.installation.growth)
     }
 
     private var inviter: String? { voters.first(where: \.isReachable).map(examination.host) }

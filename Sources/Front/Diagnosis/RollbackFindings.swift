@@ -21,7 +21,9 @@ extension ClusterExamination {
             : "\(LinkText.nodes(node.refusedDisks)) acknowledged and then lost: disks were rolled back."
         let rejoining =
             isServe
-            ? "and let the host join again with \(HostReplacement.command(node.address))"
+            ? installation.joinsByList
+                ? "and start the host on an empty volume"
+                : "and let the host join again with \(installation.replacementCommand(node.address))"
             : "remove the node from the cluster, and add it again with a new directory from "
                 + "daybook init node --join"
         return Finding(

@@ -16,7 +16,9 @@ extension ClusterView {
                 meaning:
                     "Any host may take over the work of another, and then does it differently. "
                     + "Make the settings equal, and restart one host at a time.",
-                host: gateway.host, command: "grep ^DAYBOOK_ \(installation.settingsFile)")
+                host: gateway.host,
+                command: installation.isContainer
+                    ? "" : "grep ^DAYBOOK_ \(installation.settingsFile)")
         ]
     }
 }

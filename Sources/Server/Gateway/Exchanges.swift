@@ -39,7 +39,10 @@ extension GatewayServer {
     /// Lets the body be read, up to the route's limit; a bulk body only where there is room for one.
     private func admitBody(_ connection: ClientConnection, now: Instant) {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
-        let limit = core.state.router.bodyLimit(head.method, path: head.path, in: bytes.span)
+        let limit =
+            standing?.isEnrolment(connection) == true
+            ? EnrolmentRoute.bodyBytes
+            : core.state.router.bodyLimit(head.method, path: head.path, in: bytes.span)
         if limit == GatewayLimits.bulkBodyBytes {
             var refusal = core.refusalBeforeBody(
                 head, in: bytes.span, from: connection.source, at: moment(now))
@@ -61,6 +64,11 @@ extension GatewayServer {
     private func handle(_ connection: ClientConnection, isOversized: Bool, now: Instant) {
         connection.access?.requestBytes = connection.http.body.count
         connection.admittedAt = now
+        if let response = standing?.enrol(connection, isOversized: isOversized) {
+            // The hosts' questions to each other would fill the access log.
+            if response.status == 200 { connection.access = nil }
+            return respond(response, on: connection, now: now)
+        }
         guard isOversized else { return takeBody(connection, now: now) }
         admit(connection, isOversized: true, now: now)
     }
@@ -191,12 +199,7 @@ extension GatewayServer {
             begin(.thread, connection)
             features.sinks.test(row, for: connection.exchangeID, inbox)
         case .awaitUse(let id): preconditionFailure("the request of \(id) waits")
-        case .cluster(let action, let author):
-            begin(.cluster, connection)
-            cluster.request(
-                action, author: author,
-                origin: core.state.origin(of: author, from: connection.source),
-                exchange: connection.exchangeID, now: now)
+        case .cluster(let action, let author): request(action, by: author, connection, now: now)
         case .fetch(let item, let node):
             // Anybody may ask a public log, but not hold its connections.
             if case .tree(.inclusion(let sequence)) = item, connection.isIdentified,
@@ -228,8 +231,19 @@ extension GatewayServer {
         case .findTargetKey(_, let refusal): respond(refusal, on: connection, now: now)
         case .live: respond(health(200, "live", []), on: connection, now: now)
         case .ready(let verbose): respond(readiness(verbose), on: connection, now: now)
+        case .member: respond(membership(), on: connection, now: now)
         case .metrics: respond(metricsAnswer(), on: connection, now: now)
         }
+    }
+
+    private func request(
+        _ action: ClusterCommand.Action, by author: TokenID, _ connection: ClientConnection,
+        now: Instant
+    ) {
+        begin(.cluster, connection)
+        cluster.request(
+            action, author: author, origin: core.state.origin(of: author, from: connection.source),
+            exchange: connection.exchangeID, now: now)
     }
 
     func submit(_ plan: CommandPlan, from source: RequestSource, exchange: ExchangeID, now: Instant)

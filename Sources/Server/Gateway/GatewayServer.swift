@@ -1,7 +1,7 @@
 import ClusterClient
 import Crypto
 import Delivery
-import Diagnosis
+package import Diagnosis
 import Gateway
 import HTTPWire
 import Ledger
@@ -181,6 +181,18 @@ package final class GatewayServer {
                 loop.web = context
                 if loop.place == 0 { loop.log.write(.info, "has another certificate", []) }
             }
+        }
+    }
+
+    /// Something that gets the cluster's status from another thread, and blocks meanwhile.
+    package var inspector: @Sendable () -> ClusterView? {
+        let inbox = inbox
+        return {
+            guard let result = try? Mailbox<ClusterView>(isBlocking: true) else { return nil }
+            inbox.put { loop, _ in result.put(loop.status(true)) }
+            var views: [ClusterView] = []
+            result.waitAndTake(into: &views)
+            return views.first
         }
     }
 

@@ -64,7 +64,7 @@ extension GatewayServer {
         (view.isRehearsal, view.fileSystem) = (configuration.isRehearsal, configuration.fileSystem)
         view.reportedInstallation = showsAddresses ? configuration.installation : nil
         features.hosts.complete(&view, showsDetails: showsAddresses && tellsAccess)
-        standing?.complete(&view)
+        standing?.complete(&view, showsDetails: showsAddresses && tellsAccess)
         if tellsAccess {
             view.alerting = AlertingStatus.view(
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })
@@ -129,6 +129,7 @@ extension GatewayServer {
                 unreached.map { "node \($0) leads, and this gateway does not reach it" }
                     ?? "no node leads and takes events")
         }
+        if standing?.isFounding == true { reasons.append(ClusterView.foundingPhrase) }
         // Only as the one reason: load balancers take it to mean that reads go on.
         if reasons.isEmpty, ClusterStatus.disksAreFull(cluster.nodes) {
             reasons.append("the disks are full")
@@ -136,6 +137,14 @@ extension GatewayServer {
         return health(
             reasons.isEmpty ? 200 : 503, reasons.isEmpty ? "ready" : "not ready",
             verbose || !reasons.isEmpty ? reasons : [])
+    }
+
+    func membership() -> Response {
+        guard let standing else {
+            return health(503, "not ready", ["this gateway has no node: ask /health/ready instead"])
+        }
+        return standing.memberProblem(in: status()).map { health(503, "not ready", [$0]) }
+            ?? health(200, "ready", [])
     }
 
     func health(_ status: Int, _ word: String, _ reasons: [String]) -> Response {

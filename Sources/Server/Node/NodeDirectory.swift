@@ -126,7 +126,8 @@ package enum NodeDirectory {
         return "To rejoin with an empty directory and copy the log from the other nodes: "
             + "`daybook member remove \(id)`, `daybook init node --node \(id) --join`, "
             + "`daybook member add \(id)`, start the node, `daybook member promote \(id)`. "
-            + "For a member that runs `daybook serve`: `daybook host invite --replace HOST` on another"
+            + "For a member that runs `daybook serve`: `daybook host invite --replace HOST` on another, "
+            + "or with --cluster-hosts just an empty directory"
     }
 
     /// Why a log cannot be opened. The command adds the remedy from the directory's inspection.

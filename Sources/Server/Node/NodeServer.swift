@@ -190,7 +190,12 @@ package final class NodeServer {
         if !configuration.opensPort, replica.members.contains(where: { $0.id != identity.nodeID }) {
             log.write(
                 .error, "the other members cannot reach this node",
-                [("fix", "run `daybook host invite`, or set --host-name and --node-listen")])
+                [
+                    (
+                        "fix",
+                        "run `daybook host invite`, or set --cluster-hosts, or --host-name and --node-listen"
+                    )
+                ])
         }
     }
 

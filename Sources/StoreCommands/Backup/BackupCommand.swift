@@ -5,6 +5,9 @@ import Linux
 
 /// `daybook backup DIR`: the cluster's sealed segments, those that DIR has not yet.
 package enum BackupCommand {
+    /// `serve` sets it for the backups that it starts.
+    package static let nightlyVariable: String = "DAYBOOK_NIGHTLY"
+
     package static let commands: [Command] = [
         Command(
             words: ["backup"], operands: "DIR", operandCount: 1,

@@ -74,7 +74,7 @@ package struct BackupMarker: Equatable, Sendable {
     }
 
     /// `createdAt` in seconds since 1970.
-    var createdSeconds: Int? {
+    package var createdSeconds: Int? {
         RFC3339.timestamp(createdAt).map { Int($0.microseconds / 1_000_000) }
     }
 

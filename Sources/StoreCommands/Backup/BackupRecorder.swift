@@ -1,5 +1,6 @@
 import CommandLine
 import Crypto
+import Diagnosis
 import HTTPWire
 import JSON
 import Linux
@@ -26,7 +27,12 @@ struct BackupRecorder: Sendable {
         destination = Self.line("\(Self.host):\(Self.recordedPath(directory))")
     }
 
+    /// Whether the package's timer or `serve --backup-directory` has started this backup.
     static var isService: Bool {
+        isTimers || Environment.value(BackupCommand.nightlyVariable) != nil
+    }
+
+    private static var isTimers: Bool {
         let groups = (try? SmallFile.read("/proc/self/cgroup", limit: 65_536)) ?? []
         return groups.split { $0 == 0x0A || $0 == UInt8(ascii: "/") }
             .contains { $0.elementsEqual("daybook-backup.service".utf8) }
@@ -38,7 +44,12 @@ struct BackupRecorder: Sendable {
     }
 
     /// A container gets a new host name each time that it is created, and is the same destination.
+    /// A listed host keeps its name.
     private static var host: String {
+        if Installation.local.hasHostList {
+            return Environment.value("DAYBOOK_HOST_NAME").flatMap { $0.contains(":") ? nil : $0 }
+                ?? ThisHost.name
+        }
         let marks = ["/.dockerenv", "/run/.containerenv", "/run/secrets/kubernetes.io"]
         return marks.contains { SmallFile.exists($0) } ? "container" : ThisHost.name
     }
@@ -64,7 +75,7 @@ struct BackupRecorder: Sendable {
             if head.status == 200 { return printWarning(from: client) }
             // Older gateways, and clusters whose upgrade is unfinished, keep no record.
             guard head.status != 404 else { return }
-            if head.status == 401, trigger == .service {
+            if head.status == 401, Self.isTimers {
                 Warnings.print(
                     "daybook: to get a new token on the server's host, remove "
                         + "/etc/daybook/backup-token and run `systemctl start daybook-backup`")

@@ -301,7 +301,7 @@ struct Generations: ~Copyable {
 
 extension BackupMarker {
     /// Reads the marker of the backup in this directory; nil when there is none that was finished.
-    init?(in directory: String) {
+    package init?(in directory: String) {
         guard
             let bytes = try? SmallFile.read("\(directory)/\(Self.name)", limit: Self.limit)
         else { return nil }

@@ -24,13 +24,14 @@ struct BackupExamination {
     /// `depth`: how much of the files was checked, in words.
     func diagnosis(now: Timestamp, depth: String) -> DoctorReport {
         var findings: [Finding] = []
+        let journal = Installation.local.isContainer ? "" : "journalctl -u daybook-backup -n 50"
         if let failure = LastFailure(in: path) {
             findings.append(
                 Finding(
                     name: "backup-failed",
                     problem: "The last backup run, at \(failure.time), failed: \(failure.reason).",
                     meaning: "This backup, or its copy elsewhere, lacks the newest events.",
-                    command: "journalctl -u daybook-backup -n 50"))
+                    command: journal))
         }
         if !generations.isEmpty, BackupMarker(in: path) != nil { findings.append(mixedBackups) }
         if let lateAt, lateAt < now {
@@ -39,7 +40,7 @@ struct BackupExamination {
                     name: "backup-late",
                     problem: "The last backup in \(path) was made at \(marker.createdAt).",
                     meaning: "Events recorded since then are not in this backup.",
-                    command: "journalctl -u daybook-backup -n 50"))
+                    command: journal))
         }
         let count = generations.isEmpty ? "a backup" : Counted.text(generations.count, "backup")
         return DoctorReport(

@@ -70,9 +70,10 @@ enum DirectoryReport {
             meaning:
                 "This directory does not hold what the node acknowledged, so its vote does not "
                 + "count. "
-                + (directory.memberRoot.map(HostReplacement.steps)
+                + (directory.memberRoot.map(cluster.installation.replacementSteps)
                     ?? "Remove the node and add it again."),
             command: directory.memberRoot != nil
-                ? HostReplacement.command(member.address) : "daybook member remove \(node)\(flags)")
+                ? cluster.installation.replacementCommand(member.address)
+                : "daybook member remove \(node)\(flags)")
     }
 }

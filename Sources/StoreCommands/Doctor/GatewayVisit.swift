@@ -236,7 +236,7 @@ struct GatewayVisit {
                 name: "gateway-silent",
                 problem: "The gateway \(endpoint.url) does not answer: \(reason).",
                 meaning: "Clients that use only this gateway cannot post.",
-                host: endpoint.host, command: installation.restart(.gateway).command)
+                host: endpoint.host, step: installation.restart(.gateway))
         }
         let restart: (advice: String, command: String) = Self.restart(of: endpoint)
         return Finding(
@@ -249,6 +249,9 @@ struct GatewayVisit {
 
     /// How to start what should answer there. Only on this machine is it known which service that is.
     private static func restart(of endpoint: Endpoint) -> (advice: String, command: String) {
+        if Installation.local.isContainer {
+            return (" Read its container's log, and start it.", "")
+        }
         guard ["localhost", "127.0.0.1", "::1", "[::1]"].contains(endpoint.host) else {
             return (
                 " In a cluster from `daybook setup`, the service is daybook-gateway. If you started "
@@ -293,7 +296,7 @@ struct GatewayVisit {
                 name: "gateway-unready",
                 problem: "The gateway \(endpoint.url) is not ready: \(Self.reasons(in: reason)).",
                 meaning: "Its clients cannot post, while other gateways reach the cluster.",
-                host: endpoint.host, command: installation.journal(.gateway).command)
+                host: endpoint.host, step: installation.journal(.gateway))
         }
     }
 
@@ -334,7 +337,7 @@ struct GatewayVisit {
                 + "\(LinkText.nodes(missed.map(\.id))), which another gateway does.",
             meaning: "Its clients cannot post while the leader is a node that it cannot reach. "
                 + "Check the network between them.",
-            host: endpoint.host, command: view.installation.journal(.gateway).command)
+            host: endpoint.host, step: view.installation.journal(.gateway))
     }
 
     // MARK: The cluster

@@ -134,17 +134,10 @@ struct StopAssessment {
             Reason(
                 name: name, node: node.id, text: "Node \(node.id) \(text).", isUnknown: isUnknown)
         }
-        if node.diskWentBack { return reason("disk-went-back", "has a disk that went back") }
-        if !node.isReachable { return reason("node-silent", "does not answer the gateway") }
-        if node.answersLeader == false {
-            return reason("node-cut-off", "does not answer the leader")
+        if node.hasDiskRoom == false, node.isReachable, !node.isCutOff, !node.diskWentBack {
+            return reason("disk-full", "has too little disk space")
         }
-        if node.hasDiskRoom == false { return reason("disk-full", "has too little disk space") }
-        if node.isTransferring { return reason("node-lags", "still copies the archive of another") }
-        if node.isStalled == true { return reason("node-stalled", LinkText.stall(node)) }
-        if node.lag > ClusterExamination.lagEntries {
-            return reason("node-lags", "lacks \(node.lag) entries")
-        }
+        if let unfitness = node.unfitness { return reason(unfitness.name, unfitness.text) }
         if node.compactedThrough < view.compactedThrough {
             return reason("compaction-missing", "lacks the files of the last compaction")
         }

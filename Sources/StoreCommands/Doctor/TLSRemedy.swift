@@ -1,5 +1,6 @@
 import Bytes
 import CommandLine
+import Diagnosis
 import Linux
 
 /// Advice for a gateway that accepts connections but fails at TLS. A restart would not help.
@@ -27,7 +28,9 @@ struct TLSRemedy {
                 + "renew its certificate, with `daybook tls renew` or from its issuer, "
                 + "and then reload it. If the certificate is valid, the "
                 + "clock of this host is wrong."
-            command = "systemctl try-reload-or-restart daybook-serve daybook-gateway"
+            command =
+                Installation.local.isContainer
+                ? "" : "systemctl try-reload-or-restart daybook-serve daybook-gateway"
         } else if failures.contains(.notYetValid) {
             advice = "The clock of this host, or of the one that issued the certificate, is wrong."
             command = "timedatectl"
@@ -49,7 +52,7 @@ struct TLSRemedy {
         } else if issuers.contains(where: { $0.hasPrefix("daybook web authority ") }) {
             advice =
                 "Its certificate is from a cluster's own authority. Copy /var/lib/daybook/tls/ca.pem "
-                + "from one of its hosts, and name it with --ca."
+                + "from one of its hosts, where `daybook tls show-ca` prints it, and name it with --ca."
             command = "daybook doctor --to \(url) --ca ca.pem"
         } else if issuers.contains(where: { $0.hasPrefix("daybook ") }) {
             advice =

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import Diagnosis
 import Linux
 import Records
@@ -34,9 +35,9 @@ struct PeerAdvice {
         let address = members.first { $0.id == node }?.address
         if let root = directory.memberRoot {
             return (
-                "Never copy this node's own files from another node. \(HostReplacement.steps(root)) "
+                "Never copy this node's own files from another node. \(Installation.local.replacementSteps(root)) "
                     + "If the other hosts are no majority, `daybook restore` makes a new cluster "
-                    + "from this directory instead.", HostReplacement.command(address)
+                    + "from this directory instead.", Installation.local.replacementCommand(address)
             )
         }
         let genesis = KeyChecks(directory).nearbyGenesis

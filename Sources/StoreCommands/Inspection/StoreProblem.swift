@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import Diagnosis
 
 /// One thing that is wrong with a directory, in the words that every command prints.
@@ -56,9 +57,9 @@ package struct StoreProblem: Equatable {
             .refusal, name: "store-missing",
             "\(path) has no log, but its host is set up as a member of a cluster.",
             meaning:
-                "If the log was moved or is not mounted, bring it back. \(HostReplacement.steps(path)) "
+                "If the log was moved or is not mounted, bring it back. \(Installation.local.replacementSteps(path)) "
                 + "Restore a backup only if no majority of the hosts is left.",
-            command: HostReplacement.command(nil))
+            command: Installation.local.replacementCommand(nil))
     }
 
     static func withoutLog(_ path: String, but trace: String) -> StoreProblem {

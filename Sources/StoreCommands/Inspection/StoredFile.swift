@@ -55,6 +55,10 @@ package enum StoredFile: CaseIterable, Sendable {
     package static let targetKeyName: String = "genesis.target-key"
     /// The file by which `host join` lets the next start of `serve` make a joining disk.
     package static let joiningName: String = "joining"
+    /// The mark of a listed host whose new cluster has yet to reach three voters.
+    package static let newClusterName: String = "new-cluster"
+    /// The mark of a listed host that began empty, and so has no clients of plain HTTP.
+    package static let httpsOnlyName: String = "https-only"
     /// The genesis while `serve` founds a store.
     package static let newGenesisName: String = "genesis.new"
     /// The folder in which `restore --replace` builds a store.

@@ -127,13 +127,14 @@ int daybook_run_script(const char *script, const char *argument) {
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-int daybook_spawn_bound(const char *program, const char *words, int count, const char *output) {
+int daybook_spawn_bound(const char *program, const char *words, int count, int added, const char *output) {
     const char *list[count + 1];
     for (int i = 0; i < count; i++, words += strlen(words) + 1) list[i] = words;
     list[count] = NULL;
     size_t total = 0, kept = 0;
     while (daybook_environment(total) != NULL) total++;
-    const char *variables[total + 1];
+    const char *variables[total + added + 1];
+    for (int i = 0; i < added; i++, words += strlen(words) + 1) variables[kept++] = words;
     for (size_t i = 0; i < total; i++) {
         if (strncmp(environ[i], "DAYBOOK_", 8) != 0 && strncmp(environ[i], "NOTIFY_SOCKET=", 14) != 0)
             variables[kept++] = environ[i];
@@ -143,7 +144,8 @@ int daybook_spawn_bound(const char *program, const char *words, int count, const
     if (child != 0) return child < 0 ? -errno : child;
     // The parent may have died before the request took effect.
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent || setsid() < 0) _exit(126);
-    int input = open("/dev/null", O_RDONLY), log = open(output, O_WRONLY | O_CREAT | O_APPEND, 0600);
+    int input = open("/dev/null", O_RDONLY);
+    int log = *output ? open(output, O_WRONLY | O_CREAT | O_APPEND, 0600) : 2;
     if (dup2(input, 0) < 0 || dup2(log, 1) < 0 || dup2(log, 2) < 0) _exit(126);
     execve(program, (char *const *)list, (char *const *)variables);
     // A rebuild has replaced the file.

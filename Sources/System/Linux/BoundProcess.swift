@@ -11,12 +11,16 @@ package struct BoundProcess: Sendable {
     /// The absolute path of this program's file.
     package static var program: String { (try? Paths.resolved("/proc/self/exe")) ?? Process.name }
 
-    /// `output`: the file to which its output and errors are appended.
-    package init(_ arguments: [String], output: String) throws(SystemError) {
-        let words = ([Process.name] + arguments).flatMap(\.utf8CString)
+    /// `output`: the file to which its output and errors are appended; nil for standard error.
+    /// It inherits none of Daybook's variables, and gets `variables` instead.
+    package init(_ arguments: [String], output: String?, variables: [String: String] = [:])
+        throws(SystemError)
+    {
+        let words = ([Process.name] + arguments + variables.map { "\($0)=\($1)" })
         identifier = try checked(
-            unsafe daybook_spawn_bound(Self.program, words, Int32(arguments.count + 1), output),
-            "create a process")
+            unsafe daybook_spawn_bound(
+                Self.program, words.flatMap(\.utf8CString), Int32(arguments.count + 1),
+                Int32(variables.count), output ?? ""), "create a process")
     }
 
     package mutating func hasEnded() -> Bool {

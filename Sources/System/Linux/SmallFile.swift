@@ -98,7 +98,7 @@ package enum SmallFile {
         let parent = parent(of: path)
         if parent != path { try createDirectory(parent, mode: mode) }
         if unsafe mkdir(path, mode) < 0, errno != EEXIST {
-            throw SystemError(call: "create directory \(path)", code: errno)
+            throw SystemError(call: "create directory \(path)", code: errno).namingOwner(of: path)
         }
         try syncDirectory(parent)
     }
@@ -170,7 +170,11 @@ package enum SmallFile {
         while true {
             let number = unsafe Glibc.open(path, flags | O_CLOEXEC, mode)
             if number < 0, errno == EINTR { continue }
-            return FileDescriptor(adopting: try checkedByErrno(number, "open \(path)"))
+            do {
+                return FileDescriptor(adopting: try checkedByErrno(number, "open \(path)"))
+            } catch {
+                throw flags & (O_CREAT | O_DIRECTORY) == 0 ? error : error.namingOwner(of: path)
+            }
         }
     }
 }

@@ -6,6 +6,8 @@ package struct SystemError: Error, Equatable, Sendable, CustomStringConvertible 
     /// The call and what it was about, such as `bind 127.0.0.1:7400`.
     package let call: String
     package let code: Int32
+    /// The end of the description of a refused write; otherwise empty.
+    private var ownership: String = ""
 
     package init(call: String, code: Int32) {
         self.call = call
@@ -24,7 +26,20 @@ package struct SystemError: Error, Equatable, Sendable, CustomStringConvertible 
         return unsafe String(cString: name)
     }
 
-    package var description: String { "\(call): \(text) (\(name))" }
+    package var description: String { "\(call): \(text) (\(name))\(ownership)" }
+
+    /// If access to `path` was denied, adds who owns it, or else the directory that was to hold it.
+    func namingOwner(of path: String) -> SystemError {
+        guard isDenied else { return self }
+        var (place, error) = (path, self)
+        while !SmallFile.exists(place), place != SmallFile.parent(of: place) {
+            place = SmallFile.parent(of: place)
+        }
+        guard let owner = try? SmallFile.owner(of: place), owner != geteuid() else { return self }
+        error.ownership =
+            "; user \(geteuid()) needs access to \(place), which belongs to user \(owner)"
+        return error
+    }
 
     /// Whether the file or address is not there.
     package var isAbsent: Bool { code == ENOENT }

@@ -228,6 +228,15 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// A compaction's outputs are in the page cache alone when a manifest names them.
     case outputsNotSynced = "outputs-not-synced"
 
+    // MARK: Enrolment
+
+    /// A host founds a cluster once a majority of the listed hosts is empty.
+    case foundingByMajority = "founding-by-majority"
+    /// One round of empty volumes is enough to found, although they were never all empty at once.
+    case foundingAfterOneRound = "founding-after-one-round"
+    /// Every empty volume is replaced at once.
+    case replacementsUnlimited = "replacements-unlimited"
+
     // MARK: Turns
 
     /// An applied entry does not wake the chores that depend on it.

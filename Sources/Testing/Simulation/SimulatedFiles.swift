@@ -242,7 +242,7 @@ package final class SimulatedFiles: StoredFiles {
         try perform("sync", last, growth: 0) { $0.sync(names) }
     }
 
-    /// What is synced is the same in the cache and on the medium.
+    /// Synced bytes are the same in the cache and on the medium.
     package func dropCache(of name: String) {}
 
     package func resize(_ name: String, byteCount: Int) throws(DiskError) {

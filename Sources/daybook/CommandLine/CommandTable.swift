@@ -33,7 +33,8 @@ enum CommandTable {
             VerifyCommand.commands, SegmentListCommand.commands, SegmentInspectCommand.commands,
             SegmentVerifyCommand.commands, LogKeyFile.commands),
         group(
-            "Cluster", StatusCommand.commands, TransferCommand.commands, DoctorCommand.commands,
+            "Cluster", StatusCommand.commands, HealthCommand.commands, TransferCommand.commands,
+            DoctorCommand.commands,
             HostCommand.commands, MemberCommand.commands, SettingsCommand.commands,
             UpgradeCommand.commands),
         group(

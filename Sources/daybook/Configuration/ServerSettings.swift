@@ -1,4 +1,5 @@
 import CommandLine
+import Diagnosis
 import Gateway
 import Linux
 import Records
@@ -57,10 +58,11 @@ enum ServerSettings {
     /// A sentence for each DAYBOOK_ variable that no command reads. Values may be secrets.
     private static func unknownVariables(for server: String) -> [String] {
         let commands: [Command] = CommandTable.commands
-        let others: [String] = [
-            "DAYBOOK_TOKEN", ServerCommands.defaultListenVariable, LocalServer.variable,
-            UnitChoice.variable,
-        ]
+        let others: [String] =
+            [
+                "DAYBOOK_TOKEN", ServerCommands.defaultListenVariable, LocalServer.variable,
+                UnitChoice.variable, Installation.containerVariable, HostList.secretVariable,
+            ] + ImageDefaults.variables.values
         let known: Set<String> = Set(commands.flatMap(\.flags).map(\.variable) + others)
         let flags: [Flag] = commands.first { $0.name == server }?.flags ?? []
         let prefix: String = "DAYBOOK_"

@@ -64,7 +64,7 @@ final class DemoCluster: Sendable {
     func gateway(at listen: String) throws -> GatewayConfiguration {
         let flags = [
             "--genesis", genesisPath, "--listen", listen, "--loops", "1", "--console-application",
-            SampleFeed.application,
+            SampleFeed.application, "--insecure-plain-http",
         ]
         var gateway = try ServerCommands.separateGateway(Self.parse("gateway", flags))
         gateway.installation?.isDemo = true

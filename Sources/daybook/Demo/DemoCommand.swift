@@ -1,6 +1,7 @@
 import Bytes
 import CommandLine
 import Crypto
+import Diagnosis
 import Linux
 import Server
 
@@ -31,7 +32,9 @@ struct DemoCommand {
     private let samples: SampleRuns = .init(origin: Int(Clock.wallMicroseconds() / 1_000_000))
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        let listen = "127.0.0.1:\(try arguments.number("port", in: 0...65_535) ?? 7_400)"
+        // A published port does not lead to a container's loopback address.
+        let host = Installation.local.isContainer ? "*" : "127.0.0.1"
+        let listen = "\(host):\(try arguments.number("port", in: 0...65_535) ?? 7_400)"
         let count = Int(try arguments.number("nodes", in: 1...9) ?? 1)
         // A port that is in use should not be reported only after the samples are recorded.
         _ = try ListeningSocket(try SocketAddress(listen))
@@ -57,9 +60,9 @@ struct DemoCommand {
         defer { Clock.setBack(toSecond: nil) }
         try cluster.found()
         let gateway = try cluster.gateway(at: "127.0.0.1:0")
-        try EmbeddedServer.run(try cluster.firstNode(), gateway) { [self] port, stop, _ in
-            let url = ServerCommands.url(of: gateway, port: port)
-            try ending.run(beside: stop) {
+        try EmbeddedServer.run(try cluster.firstNode(), gateway) { server in
+            let url = ServerCommands.url(of: gateway, port: try server.localPort())
+            try ending.run(beside: server.stopper) { [self] in
                 let feed = try SampleFeed(samples, url: url, token: cluster.token())
                 let count = try feed.recordPast(isCancelled: { ending.isDue }) {
                     try cluster.backUp(from: url)
@@ -90,7 +93,20 @@ struct DemoCommand {
     }
 
     private func greet(runCount: Int, url: String, token: String) {
+        let port = HostNetwork.port(of: url) ?? 0
         let folder = ShellWord.quoted(SmallFile.parent(of: BoundProcess.program))
+        let commands =
+            Installation.local.isContainer
+            ? """
+              docker exec -e DAYBOOK_TO=\(url) -e DAYBOOK_TOKEN=\(token) \(ThisHost.name) daybook scripts
+
+            The demo takes plain HTTP on all addresses of its container, and this token may do
+            everything. Publish its port only on loopback: -p 127.0.0.1:\(port):\(port)
+            """
+            : """
+              export PATH=\(folder):$PATH DAYBOOK_TO=\(url) DAYBOOK_TOKEN=\(token)
+              \(ShellWord.quoted(Process.name)) scripts
+            """
         StandardStream.output.write(
             """
             This demo has \(runCount) generated sample runs of the last \(SampleRuns.days) days.
@@ -99,8 +115,7 @@ struct DemoCommand {
             Open \(url)/console/#/login?token=\(token)
 
             Or try the commands, in another terminal:
-              export PATH=\(folder):$PATH DAYBOOK_TO=\(url) DAYBOOK_TOKEN=\(token)
-              \(ShellWord.quoted(Process.name)) scripts
+            \(commands)
 
             Ctrl-C ends the demo and deletes its data in \(cluster.directory).
 

@@ -1,7 +1,5 @@
-import Bytes
 import ClientCommands
 import CommandLine
-import Crypto
 import Diagnosis
 import Gateway
 import Linux
@@ -63,7 +61,7 @@ struct HostInvite {
         }
         guard let token = try host.token() else {
             throw CommandFailure(
-                .local, "\(PackagedHost.tokenPath) has no token. \(Self.resetHint)")
+                .local, "\(PackagedHost.tokenPath) has no token. \(Self.token.resetAdvice)")
         }
         let settings = try ServiceSettings()
         client = try HostClient(token: token.text)
@@ -89,26 +87,19 @@ struct HostInvite {
         (self.address, self.port, self.settings) = (address, port, settings)
     }
 
-    private static let resetHint: String =
-        "Get a new token with `daybook token reset --data \(HostFiles.data)`"
+    private static let token: HostToken = .init(root: HostFiles.data)
 
     // MARK: Checks
 
     private func checkGuests() throws {
-        let members: [HostClient.Member]
-        do { members = try client.members() } catch let failure as CommandFailure
-            where failure.code == .refused
-        {
-            throw CommandFailure(
-                .refused, "\(PackagedHost.tokenPath): \(failure). \(Self.resetHint)")
-        }
+        let members = try Self.token.advising(client.members)
         guard try client.status().view.hasRules(.v6) else {
             throw refusal(
                 "the cluster still follows an older release. Install this release on all its hosts, "
                     + "and run `daybook upgrade finish`")
         }
         guard
-            members.count + guests.count(where: { member($0, in: members) == nil })
+            members.count + guests.count(where: { InvitationIssuer.member($0, in: members) == nil })
                 <= Limits.members
         else { throw refusal("a cluster has at most \(Limits.members) hosts") }
         for guest in guests {
@@ -138,7 +129,7 @@ struct HostInvite {
 
     private func check(_ guest: String, among members: [HostClient.Member]) throws {
         let replaces = arguments.isSet("replace")
-        guard let member = member(guest, in: members) else {
+        guard let member = InvitationIssuer.member(guest, in: members) else {
             // An interrupted --replace has removed the host, and then no other one is missing.
             let down = members.first { $0.isVoter && !$0.isReachable && !guests.contains($0.host) }
             guard replaces, let down else { return }
@@ -155,10 +146,6 @@ struct HostInvite {
                 "\(guest) is a member that does not answer. Start it, or add --replace if its data "
                     + "is lost")
         }
-    }
-
-    private func member(_ name: String, in members: [HostClient.Member]) -> HostClient.Member? {
-        members.first { SetupHosts.isSameHost($0.host.lowercased(), name) }
     }
 
     private func refusal(_ text: String) -> CommandFailure {
@@ -241,41 +228,25 @@ struct HostInvite {
 
     private func inviteGuests(pin: [UInt8]) throws {
         let members = try client.members()
-        // A removed host may still run, and would take the place of a new one with its number.
-        var highest = try members.map(\.id.value).reduce(client.highestRemovedNode(), max)
+        var issuer = try InvitationIssuer(
+            client, cluster: identity.clusterID,
+            gateway: SetupHosts.endpoint(names.forPeers, port: port), pin: pin, nodePort: nodePort,
+            key: host.asService { try JoinArchive.invitationKey(in: HostFiles.data) })
         var lines: [String] = []
         for guest in guests {
-            var present = member(guest, in: members)
-            if let old = present, old.hasDisk || old.isVoter {
-                guard arguments.isSet("replace") else {
-                    host.say("\(guest) has already joined.")
-                    continue
-                }
+            if arguments.isSet("replace"), let old = InvitationIssuer.member(guest, in: members),
+                old.hasDisk || old.isVoter
+            {
                 try client.post("members/remove", node: old.id)
                 host.say("Removed node \(old.id), the old \(guest).")
-                present = nil
             }
-            if present == nil {
-                highest &+= 1
-                let address = SetupHosts.endpoint(guest, port: nodePort)
-                try client.post("members", node: NodeID(highest), [("address", address)])
+            if let line = try issuer.invite(guest) {
+                lines.append(line.text)
+            } else {
+                host.say("\(guest) has already joined.")
             }
-            lines.append(try invite(guest, as: present?.id ?? NodeID(highest), pin: pin).text)
         }
         if !lines.isEmpty { try print(lines) }
-    }
-
-    private func invite(_ guest: String, as node: NodeID, pin: [UInt8]) throws -> InvitationLine {
-        let secret = RandomBytes.make(count: InvitationLine.secretBytes)
-        let digest = SHA256().hash(secret)
-        let key = try host.asService { try JoinArchive.invitationKey(in: HostFiles.data) }
-        let proof = HostSecrets.proof(node: node, digest: digest, key: key)
-        try client.post(
-            "invitations", node: node,
-            [("digest", Hex.encode(digest)), ("proof", Hex.encode(proof))])
-        return InvitationLine(
-            host: guest, node: node, cluster: identity.clusterID, secret: secret, pin: pin,
-            gateway: SetupHosts.endpoint(names.forPeers, port: port))
     }
 
     private func print(_ lines: [String]) throws {

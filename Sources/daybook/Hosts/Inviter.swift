@@ -16,9 +16,11 @@ struct Inviter {
 
     private let line: InvitationLine
     private let client: HostClient
+    /// The key in place of the file `keyPath`.
+    private let key: [UInt8]?
 
-    init(_ line: InvitationLine) throws {
-        self.line = line
+    init(_ line: InvitationLine, key: [UInt8]? = nil) throws {
+        (self.line, self.key) = (line, key)
         client = try HostClient(address: line.gateway, pin: line.pin)
     }
 
@@ -49,14 +51,14 @@ struct Inviter {
             throw CommandFailure(
                 .notReady,
                 "this host cannot reach \(member.address): \(reason). Check the name and the "
-                    + "firewalls, and run this command again")
+                    + "firewalls" + (key == nil ? ", and run this command again" : ""))
         }
         return port
     }
 
     /// Uses the invitation up for all other hosts.
     func fetch() throws -> JoinArchive {
-        if !SmallFile.exists(Self.keyPath) {
+        if key == nil, !SmallFile.exists(Self.keyPath) {
             try SmallFile.writeDurably(
                 Self.keyPath, RandomBytes.make(count: InvitationLine.secretBytes))
         }
@@ -71,7 +73,9 @@ struct Inviter {
 
     private func post(_ path: String) throws -> [UInt8] {
         var fields: [(StaticString, String)] = [("secret", Hex.encode(line.secret))]
-        if SmallFile.exists(Self.keyPath) {
+        if let key {
+            fields.append(("key", Hex.encode(key)))
+        } else if SmallFile.exists(Self.keyPath) {
             let key = try SmallFile.read(Self.keyPath, limit: InvitationLine.secretBytes)
             fields.append(("key", Hex.encode(key)))
         }
@@ -79,9 +83,11 @@ struct Inviter {
             guard error.code == .notReady else { throw error }
             throw CommandFailure(
                 .notReady,
-                "\(error). \(line.gateway) must lead to the inviting host, with no proxy in between. "
-                    + "If its name is wrong, invite again with --host-name; if its HTTPS key has "
-                    + "changed, just invite again")
+                "\(error). \(line.gateway) must lead to the inviting host, with no proxy in between"
+                    + (key != nil
+                        ? ""
+                        : ". If its name is wrong, invite again with --host-name; if its HTTPS key has "
+                            + "changed, just invite again"))
         }
     }
 }

@@ -48,9 +48,13 @@ struct JoinArchive {
             guard flag.placeholder != "FILE", flag.placeholder != "DIR", flag.name != "heartbeat"
             else { return flag.variable }
             let parts = arguments.all(flag.name).flatMap { $0.split(separator: ",") }.sorted()
-            let digest = SHA256().hash(Array(parts.joined(separator: ",").utf8))
-            return "\(flag.variable)=\(Hex.encode(digest).prefix(8))"
+            return digest(flag.variable, Array(parts.joined(separator: ",").utf8))
         }
+    }
+
+    /// One shared setting as `VARIABLE=DIGEST`.
+    static func digest(_ variable: String, _ value: [UInt8]) -> String {
+        "\(variable)=\(Hex.encode(SHA256().hash(value)).prefix(8))"
     }
 
     /// The file whose contents prove that `host invite` runs on a host of the cluster.

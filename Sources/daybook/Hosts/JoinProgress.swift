@@ -23,10 +23,8 @@ struct JoinProgress {
         if let token = try host.token() { return token }
         // A new installation starts a backup with the service, and that one has no token.
         try host.systemctl("stop daybook-backup.service")
-        // The secret is stored first, so that a repeated command leaves no token without an owner.
-        let pending = PackagedHost.tokenPath + ".new"
-        let token = try host.token(at: pending) ?? TokenResetCommand.makeToken()
-        try host.asService { try SmallFile.writeDurably(pending, Array("\(token.text)\n".utf8)) }
+        let file = HostToken(root: HostFiles.data)
+        let token = try host.asService(file.prepare)
         host.say("Copying the cluster's events.")
         var (sinceLink, sinceProgress, leastLag) = (Stopwatch(), Stopwatch(), UInt64.max)
         while try !commit(token) {
@@ -47,7 +45,7 @@ struct JoinProgress {
             }
             Thread.sleep(milliseconds: 200)
         }
-        try host.asService { try Links.rename(pending, to: PackagedHost.tokenPath) }
+        try host.asService(file.install)
         return token
     }
 

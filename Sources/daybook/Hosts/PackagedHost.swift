@@ -25,7 +25,8 @@ final class PackagedHost {
             throw CommandFailure(
                 .local,
                 "this command needs Daybook's package and systemd. Without them, make a cluster "
-                    + "with `daybook setup`")
+                    + "with `daybook serve --cluster-hosts` (see the guide containers.md) or `daybook setup`"
+            )
         }
         guard SystemUser.isRoot else { throw CommandFailure(.local, "run this command as root") }
         let genesis = "\(HostFiles.directory)/\(StoredFile.genesisName)"
@@ -65,8 +66,8 @@ final class PackagedHost {
     }
 
     /// nil if the file is missing or holds no token.
-    func token(at path: String = tokenPath) throws -> TokenText? {
-        try asService { try ServerToken.read(path) }
+    func token() throws -> TokenText? {
+        try asService { try ServerToken.read(Self.tokenPath) }
     }
 
     /// Prints to standard error, which leaves standard output to the result.

@@ -13,7 +13,8 @@ import StoreCommands
 final class StoreReplacement {
     /// The files beside the folder `node` that belong to one log. Target key and certificates stay.
     private static let companions: [String] = [
-        StoredFile.tokenName, StoredFile.keyCopyName, StoredFile.genesisName,
+        StoredFile.tokenName, StoredFile.keyCopyName, StoredFile.newClusterName,
+        StoredFile.genesisName,
     ]
 
     /// The directory that `serve --data` names.

@@ -19,6 +19,7 @@ struct MemberFlags {
     /// The host's name, and then the shared one; empty if the host does not certify itself.
     let names: [String]
     let nodeListen: String?
+    let hostList: HostList?
     /// The administrator's certificate for HTTPS.
     let configuredWeb: TLSFiles?
     let plainClients: GatewayConfiguration.PlainClients
@@ -29,11 +30,14 @@ struct MemberFlags {
     }
 
     init(_ arguments: Arguments) throws {
-        names = ["host-name", "shared-name"].compactMap(arguments.value)
-        nodeListen = arguments.value("node-listen")
-        guard arguments.value("host-name") != nil else {
+        hostList = try HostList(arguments)
+        let own = hostList?.own ?? arguments.value("host-name")
+        names = [own, arguments.value("shared-name")].compactMap(\.self)
+        nodeListen = hostList?.nodeListen ?? arguments.value("node-listen")
+        guard own != nil else {
             guard names.isEmpty, nodeListen == nil else {
-                throw UsageError("--shared-name and --node-listen need --host-name")
+                throw UsageError(
+                    "--shared-name and --node-listen need --host-name or --cluster-hosts")
             }
             configuredWeb = try TLSFlags.webFiles(
                 arguments, listen: ServerCommands.listenAddress(arguments))

@@ -16,19 +16,23 @@ struct ServeCommand {
     private let store: (path: String, node: NodeID)
     private let certificates: HostCertificates
     private let renewal: CertificateRenewal
-    private let local: LocalServer = .init()
+    private let local: LocalServer
+    private let admission: HostAdmission?
+    private let backup: NightlyBackup?
 
     static func run(_ arguments: Arguments) throws {
-        let greeting = ServeGreeting(directory: try ServerCommands.required(arguments, "data"))
+        let greeting = ServeGreeting(
+            directory: try ServerCommands.required(arguments, "data"),
+            makesToken: arguments.value("cluster-hosts") != nil)
         let signals = try Signals.Watch()
-        try ServeCommand(arguments).serve(signals, greeting)
+        try ServeCommand(arguments, signals).serve(signals, greeting)
     }
 
     /// Checks the flags, and only then prepares the store and the certificates.
-    private init(_ arguments: Arguments) throws {
+    private init(_ arguments: Arguments, _ signals: Signals.Watch) throws {
         self.arguments = arguments
         directory = try ServerCommands.required(arguments, "data")
-        let isMember = arguments.value("node-listen") != nil
+        let isMember = ["node-listen", "cluster-hosts"].contains { arguments.value($0) != nil }
         try UnitChoice.checkServe(directory, isMember: isMember)
         flags = try MemberFlags(arguments)
         let certifiedNames = flags.configuredWeb == nil ? flags.names : []
@@ -38,11 +42,24 @@ struct ServeCommand {
         _ = try TargetKeyCommand.givenKey(arguments)
         replicaSettings = try ServerCommands.replicaSettings(arguments)
         _ = try SocketAddress.numeric(ServerCommands.listenAddress(arguments))
-        store = try StartCheck.prepareServe(directory, isMember: isMember)
+        let backsUp = arguments.value(NightlyBackup.flag.name) != nil
+        local = LocalServer(fallback: backsUp ? "\(directory)/address" : nil)
+        backup = try NightlyBackup(arguments, addressFile: local.path)
+        if let list = flags.hostList { try VacantVolume.fill(list, arguments, signals, local) }
+        // A listed host is still without a store only if it has decided to found.
+        store = try StartCheck.prepareServe(directory, isMember: isMember && flags.hostList == nil)
         certificates = HostCertificates(data: directory)
         renewal = try CertificateRenewal(
             certificates, names: certifiedNames, node: isMember ? store.node : nil,
-            external: flags.configuredWeb)
+            external: flags.configuredWeb, listed: flags.hostList?.names ?? [])
+        admission = try flags.hostList.map { [directory, store, local] in
+            try HostAdmission($0, root: directory, node: store.node, local: local)
+        }
+    }
+
+    private var plainClients: GatewayConfiguration.PlainClients {
+        flags.plainClients == .all && SmallFile.exists("\(directory)/\(StoredFile.httpsOnlyName)")
+            ? .loopback : flags.plainClients
     }
 
     private var web: TLSFiles? {
@@ -60,11 +77,11 @@ struct ServeCommand {
         let peers = [node.security, gateway.security]
         try StartCheck.advising(on: directory) {
             node.settings.signer = try LogKeyFile.read(for: store.path)
-            try EmbeddedServer.run(node, gateway) { port, stopper, renewer in
-                try signals.stop(stopper)
-                let url = ServerCommands.url(of: gateway, port: port)
+            try EmbeddedServer.run(node, gateway) { server in
+                try signals.stop(server.stopper)
+                let url = ServerCommands.url(of: gateway, port: try server.localPort())
                 local.publish(url: url, gateway.web)
-                let reload: @Sendable () -> Void = { [web, local] in
+                let reload: @Sendable () -> Void = { [web, local, renewer = server.renewer] in
                     CertificateReload.web(web, renewer, publishing: local)
                     CertificateReload.peers(peers)
                 }
@@ -74,11 +91,34 @@ struct ServeCommand {
                 }
                 try renewal.start(reload: reload)
                 if let log = gateway.accessLog { signals.onHangUp { log.reopen() } }
+                try startHostWork(of: gateway.clusterID, inspect: server.inspector)
                 greeting.print(url: url)
             }
         }
         // The handler of SIGHUP keeps the server published.
         withExtendedLifetime(signals) {}
+    }
+
+    private func startHostWork(
+        of cluster: Identifier, inspect: @escaping @Sendable () -> ClusterView?
+    ) throws {
+        try backup?.start(cluster: cluster, inspect: inspect)
+        let plain = plainClients == .all ? [EnrolmentFindings.plainHTTP(on: flags.names[0])] : []
+        guard let admission else {
+            for finding in plain {
+                ServerLog.announce("daybook: warning: \(finding.problem) \(finding.meaning)\n")
+            }
+            return
+        }
+        try admission.start(inspect: inspect) { [renewal, certificates, own = flags.names[0]] in
+            let refused = renewal.state.withLock { $0.refusedNames }
+            guard !refused.isEmpty else { return plain }
+            return plain
+                + [
+                    EnrolmentFindings.refusedNames(
+                        refused, on: own, directory: certificates.directory)
+                ]
+        }
     }
 
     private func gateway() throws -> GatewayConfiguration {
@@ -94,12 +134,14 @@ struct ServeCommand {
         configuration.fitToHost(loops: 1)
         configuration.isRehearsal = file.isRehearsal
         configuration.fileSystem = FileSystemType.identity(of: store.path)
-        configuration.plainClients = flags.plainClients
+        configuration.plainClients = plainClients
         configuration.security = try security(certificates.gateway)
         configuration.renewal = renewal.state
         configuration.targetKey = try TargetKeyCommand.file(arguments, genesis: genesisPath)
         configuration.genesisWord = TargetKeyCommand.word(genesisPath)
         configuration.installation = UnitChoice.installation(data: directory)
+        configuration.installation?.hasHostList = flags.hostList != nil
+        configuration.installation?.makesBackups = backup != nil
         configuration.host = host
         if flags.nodeListen != nil {
             configuration.hostSecrets = JoinArchive.secrets(
@@ -122,7 +164,9 @@ struct ServeCommand {
         host.tokenPath = "\(directory)/\(StoredFile.tokenName)"
         host.authorityPath = certificates.webAuthority
         host.setup.sharedName = MemberFlags.sharedName(arguments)
-        host.setup.sharedSettings = JoinArchive.sharedSettings(arguments)
+        host.setup.sharedSettings =
+            JoinArchive.sharedSettings(arguments) + (flags.hostList?.sharedSettings ?? [])
+        host.enrolment = admission?.status
         host.setup.certificateFile = externalWeb?.certificate ?? ""
         host.setup.keyFile = externalWeb?.key ?? ""
         host.reportKey = certificates.reportKey

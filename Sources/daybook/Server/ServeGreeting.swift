@@ -13,11 +13,13 @@ final class ServeGreeting: Sendable {
 
     private let directory: String
     private let tokenPath: String
+    private let makesToken: Bool
     /// A file that the server may not read counts as valid.
     private let state: Locked<State> = .init(.valid)
 
-    init(directory: String) {
-        self.directory = directory
+    /// `makesToken`: the server is about to write the file if it is missing.
+    init(directory: String, makesToken: Bool) {
+        (self.directory, self.makesToken) = (directory, makesToken)
         tokenPath = directory + "/admin-token"
     }
 
@@ -43,7 +45,8 @@ final class ServeGreeting: Sendable {
             guard state.withLock({ $0 == .checking }) else { break }
             Thread.sleep(milliseconds: Self.pollMilliseconds)
         }
-        let hasToken = replaceState(with: .printed) != .invalid && SmallFile.exists(tokenPath)
+        let hasToken =
+            replaceState(with: .printed) != .invalid && (makesToken || SmallFile.exists(tokenPath))
         guard StandardStream.error.isTerminal else {
             return ServerLog.announce(
                 "daybook serves \(url), with a console at /console/; "

@@ -16,13 +16,17 @@ enum ServerCommandTable {
                 electionTimeout, compactEvery, compactPolicy,
                 segmentBytes, scrubPeriod, uncompressedSegments, columns, readers, fetchRate,
                 checkpointPeriod,
-            ] + MemberFlags.all + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all
+                NightlyBackup.flag,
+            ] + MemberFlags.all + HostList.flags + AbuseFlags.all + TLSFlags.web + MailFlags.all
+                + SinkFlags.all
                 + WitnessFlags.all
                 + OutboundFlags.all + HeartbeatFlags.all,
             examples: [
                 "daybook serve --data ./daybook-data",
                 "daybook serve --data /var/lib/daybook --listen 0.0.0.0:7400 \\\n"
                     + "    --tls-certificate web.pem --tls-key web.key",
+                "daybook serve --data /var/lib/daybook --cluster-hosts db1,db2,db3 \\\n"
+                    + "    --cluster-secret-file secret",
             ], run: server("serve", ServeCommand.run)),
         Command(
             words: ["node"], summary: "run a storage node",

@@ -210,7 +210,8 @@ enum ServerCommands {
     }
 
     static func listenAddress(_ arguments: Arguments) -> String {
-        arguments.value("listen") ?? defaultListenAddress
+        arguments.value("listen")
+            ?? (arguments.value("cluster-hosts") == nil ? defaultListenAddress : "*:7400")
     }
 
     private static func webFiles(_ arguments: Arguments) throws -> TLSFiles? {

@@ -17,6 +17,7 @@ enum UnitChoice {
         var installation = data == nil ? Installation.separate : .serve
         if let data { installation.dataDirectory = (try? Paths.resolved(data)) ?? data }
         installation.isPackaged = Environment.value(variable) != nil
+        installation.isContainer = Installation.local.isContainer
         return installation
     }
 

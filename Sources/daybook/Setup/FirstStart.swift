@@ -34,7 +34,15 @@ enum FirstStart {
     /// Founds `directory` if `--founding` allows it: empty, or on the restored log. One that exists stays as it is.
     static func prepare(_ directory: String, _ arguments: Arguments) throws {
         guard let path = arguments.value("founding") else { return }
-        try prepare(directory, allowedBy: path, genesis: arguments.value("genesis"))
+        let genesis = arguments.value("genesis")
+        // Without daybook-node.service, nobody moves the file from where the archive has put it.
+        guard let unpacked = genesis.map({ "\(SmallFile.parent(of: $0))/\(fileName)" }),
+            !SmallFile.exists(path), SmallFile.exists(unpacked)
+        else { return try prepare(directory, allowedBy: path, genesis: genesis) }
+        let wasFounded = SmallFile.exists("\(directory)/\(FileName.identity)")
+        // A node that has run before also starts beside a copy that it cannot remove.
+        do { try prepare(directory, allowedBy: unpacked, genesis: genesis) } catch  where wasFounded
+        {}
     }
 
     static func prepare(_ directory: String, allowedBy path: String, genesis: String?) throws {

@@ -1,5 +1,6 @@
 import Bytes
 import CommandLine
+import Diagnosis
 import Linux
 import Records
 import Server
@@ -12,6 +13,8 @@ final class CertificateRenewal: Sendable {
     let state: Locked<RenewalState> = .init(RenewalState())
     private let certificates: HostCertificates
     private let names: [String]
+    /// The hosts of `--cluster-hosts`, which a new authority covers.
+    private let listed: [String]
     private let node: NodeID?
     /// The administrator's certificate, which is only checked.
     private let external: TLSFiles?
@@ -21,13 +24,17 @@ final class CertificateRenewal: Sendable {
     /// Issues what is missing or due: for HTTPS unless `names` is empty, and for peers if there is a
     /// `node`. Fails only if a certificate is still missing, so a full disk does not prevent a start.
     init(
-        _ certificates: HostCertificates, names: [String], node: NodeID?, external: TLSFiles? = nil
+        _ certificates: HostCertificates, names: [String], node: NodeID?, external: TLSFiles? = nil,
+        listed: [String] = []
     ) throws {
         // At a terminal, loading a key may ask for its passphrase.
         self.external = StandardStream.input.isTerminal ? nil : external
         self.certificates = certificates
         self.names = try names.flatMap(SetupHosts.names)
-        self.node = node
+        (self.node, self.listed) = (node, listed)
+        if !listed.isEmpty {
+            try certificates.createAuthorities(for: listed + self.names + HostList.localNames)
+        }
         look()
         for (file, error) in state.withLock({ $0.errors }).sorted(by: <)
         where !SmallFile.exists(file) {
@@ -70,16 +77,35 @@ final class CertificateRenewal: Sendable {
         for (file, error) in next.errors.sorted(by: <) where known[file] != error {
             _ = StandardStream.error.offer("daybook: cannot renew \(file): \(error)\n")
         }
-        let contents = (next.files.sorted() + [certificates.node.certificate]).map {
+        // Nobody sends SIGHUP when the mounted files of a container change.
+        let mounted =
+            Installation.local.isContainer ? external.map { [$0.certificate, $0.key] } : nil
+        let contents = (next.files.sorted() + [certificates.node.certificate] + (mounted ?? [])).map
+        {
             try? SmallFile.read($0, limit: TLSCommand.limit)
         }
         return loaded.withLock { exchange(&$0, with: contents) } != contents
     }
 
+    /// A listed host leaves out the names that its authority does not permit.
+    private func renewWeb(_ next: inout RenewalState) throws -> Bool {
+        guard !listed.isEmpty else { return try certificates.renewWeb(names: names) }
+        let local = HostList.localNames.filter { !names.contains($0) }
+        let refused = try certificates.refusedNames(
+            among: names + listed.filter { !names.contains($0) } + local)
+        let permitted = (names + local).filter { !refused.contains($0) }
+        // Without any name the host still needs a key, by which joining hosts know it.
+        guard
+            try certificates.renewWeb(names: permitted.isEmpty ? names : permitted, isChecked: true)
+        else { return false }
+        next.refusedNames = refused.filter { !local.contains($0) }
+        return true
+    }
+
     private func lookAtWeb(_ next: inout RenewalState) {
         let file = certificates.web.certificate
         do {
-            guard try certificates.renewWeb(names: names) else { return }
+            guard try renewWeb(&next) else { return }
         } catch { next.errors[file] = "\(error)" }
         next.files.insert(file)
         next.webAuthority = try? TLSCertificate(reading: certificates.webAuthority)

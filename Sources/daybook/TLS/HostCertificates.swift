@@ -76,6 +76,20 @@ struct HostCertificates: Sendable {
         }
     }
 
+    /// Creates the authorities that are missing. A new one for HTTPS permits `names`.
+    func createAuthorities(for names: [String]) throws {
+        guard !webIssuer.exists || !peerIssuer.exists else { return }
+        try locked {
+            _ = try loadWebAuthority(for: names, isChecked: true)
+            _ = try loadPeerAuthority()
+        }
+    }
+
+    func refusedNames(among names: [String]) throws -> [String] {
+        let authority = try locked { try Self.load(webIssuer) }
+        return try names.filter { try !Self.permits($0, authority) }
+    }
+
     private func adopt(_ authority: CertifiedKey) throws {
         guard try !webIssuer.exists || webIssuer.read().key == authority.key else {
             throw CommandFailure(
@@ -153,8 +167,8 @@ struct HostCertificates: Sendable {
     // MARK: Renewal
 
     /// Issues the certificate for HTTPS if it is missing or due. False if the one in its place has
-    /// another issuer, and is therefore left alone.
-    func renewWeb(names: [String]) throws -> Bool {
+    /// another issuer, and is therefore left alone. `isChecked`: the caller deals with refused names.
+    func renewWeb(names: [String], isChecked: Bool = false) throws -> Bool {
         try locked {
             if SmallFile.exists(web.certificate) {
                 // An unreadable file is an error, and not another issuer's.
@@ -164,7 +178,7 @@ struct HostCertificates: Sendable {
                     || webIssuer.exists && isSigned(web.certificate, by: webIssuer.read())
                 guard isOwn else { return false }
             }
-            let authority = try loadWebAuthority(for: names)
+            let authority = try loadWebAuthority(for: names, isChecked: isChecked)
             // The issuer of an adopted authority may have constraints that are unknown here.
             let short = try Self.shortName(beside: names).filter {
                 try Self.isOwnAuthority(webAuthority) && Self.permits($0, authority)
@@ -216,7 +230,9 @@ struct HostCertificates: Sendable {
         return names.first?.hasPrefix(short + ".") == true && !names.contains(short) ? [short] : []
     }
 
-    private func loadWebAuthority(for names: [String]) throws -> CertifiedKey {
+    private func loadWebAuthority(for names: [String], isChecked: Bool = false) throws
+        -> CertifiedKey
+    {
         // An authority that has issued a certificate is lost, and a new one would lock clients out.
         let issuer = (try? TLSCertificate(reading: web.certificate))?.issuer ?? ""
         if !webIssuer.exists, !issuer.hasPrefix(Self.webPrefix) {
@@ -229,7 +245,7 @@ struct HostCertificates: Sendable {
                         names + Self.shortName(beside: names))))
         }
         let authority = try Self.load(webIssuer)
-        try Self.check(names, against: authority, in: webAuthority)
+        if !isChecked { try Self.check(names, against: authority, in: webAuthority) }
         return authority
     }
 

@@ -1,5 +1,6 @@
 import CommandLine
 import Crypto
+import Diagnosis
 import Linux
 import Records
 import Server
@@ -44,6 +45,17 @@ enum TLSCommand {
         return .done
     }
 
+    static func showAuthority(_ arguments: Arguments) throws -> ExitCode {
+        let path = HostCertificates(data: arguments.value("data") ?? HostFiles.data).webAuthority
+        do throws(SystemError) {
+            StandardStream.output.write(try SmallFile.read(path, limit: limit))
+        } catch {
+            let cause = "A host gets its authority when it turns on HTTPS or joins a cluster"
+            throw CommandFailure(.local, "\(error)" + (error.isAbsent ? ". \(cause)" : ""))
+        }
+        return .done
+    }
+
     static func replacePeerAuthority(_ arguments: Arguments) throws -> ExitCode {
         let directory = HostCertificates(data: arguments.value("data") ?? HostFiles.data).directory
         guard let host = HostCertificates(existing: directory) else {
@@ -53,12 +65,15 @@ enum TLSCommand {
                     + "root on a host that has invited or joined")
         }
         try host.replacePeerAuthority(from: arguments.value("dir") ?? ".")
+        let restart =
+            Installation.local.isContainer
+            ? "restart one container at a time"
+            : "run on one host at a time:\n  systemctl restart daybook-serve"
         StandardStream.output.write(
             """
             this host changes to the new authority within a minute, or at a reload
             next: do the same on every remaining host. Open connections stay, also a removed host's, so
-            then run on one host at a time:
-              systemctl restart daybook-serve
+            then \(restart)
 
             """)
         return .done
@@ -161,17 +176,18 @@ extension TLSCommand {
                 "daybook tls issue --dir tls --web --host audit.example.com --host 10.0.0.5",
             ], run: TLSCommand.issue),
         renewalCommand,
+        Command(
+            words: ["tls", "show-ca"], summary: "print the CA certificate that clients must trust",
+            details: "Run it on any host of the cluster. The output has no secret.", flags: [data],
+            examples: ["daybook tls show-ca > ca.pem", "daybook tls show-ca --data /srv/daybook"],
+            run: TLSCommand.showAuthority),
         TLSUnpacking.command,
         Command(
             words: ["tls", "replace-peer-ca"],
             summary: "give this host a new authority for peers, to lock another host out",
             details: "Takes DIR/ca.pem and DIR/ca.key from `daybook tls make-ca`. Run it on every "
                 + "remaining host,\nand then restart one host at a time. Clients notice nothing of the new authority.",
-            flags: [
-                directory,
-                .value(
-                    "data", "DIR", "data directory of `daybook serve` (default: \(HostFiles.data))"),
-            ],
+            flags: [directory, data],
             examples: [
                 "daybook tls replace-peer-ca --dir new-ca",
                 "daybook tls replace-peer-ca --dir new-ca --data /srv/daybook",
@@ -179,5 +195,7 @@ extension TLSCommand {
             run: TLSCommand.replacePeerAuthority),
     ]
 
+    private static let data: Flag = .value(
+        "data", "DIR", "data directory of `daybook serve` (default: \(HostFiles.data))")
     static let directory = Flag.value("dir", "DIR", "directory of the certificates (default: .)")
 }

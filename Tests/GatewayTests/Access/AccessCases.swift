@@ -352,6 +352,7 @@ enum AccessCases {
         AccessCase(route: "POST /v1/cluster/anchor", path: "?name=backup-checkpoint&size=1"),
         AccessCase(route: "GET /tlog/tile/", path: "0/000"),
         AccessCase(route: "GET /health/live"), AccessCase(route: "GET /health/ready"),
+        AccessCase(route: "GET /health/member"),
         AccessCase(route: "GET /health/host"),
         AccessCase(route: "GET /metrics"), AccessCase(route: "GET /openapi.json"),
         AccessCase(route: "GET /ping/", meaning: "without a ping key", path: "key/backup"),

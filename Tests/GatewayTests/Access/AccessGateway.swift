@@ -136,7 +136,8 @@ struct AccessGateway {
             case .clusterStatus(let showsAddresses, let tellsAccess, _, _):
                 return Self.success + (showsAddresses ? ", with addresses" : "")
                     + (tellsAccess ? " and who reaches what" : "")
-            case .cluster, .fetch, .readLog, .withStatus, .live, .ready, .metrics, .targets:
+            case .cluster, .fetch, .readLog, .withStatus, .live, .ready, .member, .metrics,
+                .targets:
                 return Self.success
             }
         }

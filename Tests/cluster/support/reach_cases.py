@@ -22,7 +22,7 @@ UNOWNED = (
     | operations("POST /v1/", "events/dry-run erasures/plan cluster/join cluster/join/status")
     | operations("GET /v1/", "self sso/login recording-period")
     | operations("GET /tlog/", "checkpoint vkey proof consistency tile/{tile}")
-    | operations("GET /", "health/host health/live health/ready metrics openapi.json ping/{ping}")
+    | operations("GET /", "health/host health/live health/member health/ready metrics openapi.json ping/{ping}")
     | {"POST /ping/{ping}"}
 )
 

@@ -76,6 +76,17 @@ function invitationSteps(count) {
 }
 
 /**
+ * The steps for containers, and for other hosts that have a list of each other.
+ * @param {number} count of the present hosts
+ */
+function listSteps(count) {
+  const names = Array.from({ length: count + 1 + count % 2 }, (_, index) => `db${index + 1}`);
+  return [make("p", null, withCode(`Give every host the longer list and the same \`DAYBOOK_CLUSTER_SECRET\`, and restart one at a time. Then start the new ones on empty volumes. An odd number is safest:`)),
+    commandBlock(`DAYBOOK_CLUSTER_HOSTS=${names.join(",")}`, "Setting that lists the hosts", "list-setting"),
+    ...count === 1 ? [] : [make("p", null, withCode("To replace a host, start it on an empty volume. It joins by itself, unless a member was removed in the last 24 hours: then run `daybook member delete` for it."))]];
+}
+
+/**
  * The steps for separate nodes and gateways.
  * @param {number} id of the next node
  */
@@ -96,7 +107,8 @@ export function hostsSection(isDemo) {
     const isSingle = cluster.nodes.length === 1;
     cards.replaceChildren(isSingle ? make("p", null, "Daybook runs on one host. On three, it keeps recording when any one fails.")
       : make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster, tasks))));
-    const next = make("div", null, isDemo || cluster.serve || cluster.one_process ? invitationSteps(cluster.nodes.length) : memberSteps(Math.max(...cluster.nodes.map((/** @type {Row} */ node) => node.id)) + 1));
+    const serveSteps = cluster.installation?.container || cluster.installation?.host_list ? listSteps : invitationSteps;
+    const next = make("div", null, isDemo || cluster.serve || cluster.one_process ? serveSteps(cluster.nodes.length) : memberSteps(Math.max(...cluster.nodes.map((/** @type {Row} */ node) => node.id)) + 1));
     if (next.textContent !== steps.textContent) steps.replaceChildren(...next.children);
   }
   return { element, update };

@@ -24,7 +24,7 @@ export function ownProblemsSection() {
     current = alerting ?? {};
     button.hidden = !current.notify;
     told.replaceChildren(...withCode(recipientsText(current, sendsMail)));
-    const remedy = installation?.packaged ? `add \`DAYBOOK_HEARTBEAT=TARGET\` to \`${installation.settings_file}\`, and restart it` : "start it with `--heartbeat TARGET`";
+    const remedy = installation?.container ? "set `DAYBOOK_HEARTBEAT=TARGET` for its container" : installation?.packaged ? `add \`DAYBOOK_HEARTBEAT=TARGET\` to \`${installation.settings_file}\`, and restart it` : "start it with `--heartbeat TARGET`";
     heartbeat.replaceChildren(...withCode(`If all of Daybook is down, it cannot tell anybody. Only an outside service that misses its heartbeat can. ${
       current.heartbeat ? `This server's heartbeat goes to ${current.heartbeat}.` : `This server sends none: ${remedy}.`}`));
   }

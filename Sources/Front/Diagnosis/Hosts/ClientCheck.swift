@@ -49,6 +49,7 @@ package struct ClientCheck: Sendable {
     package let node: UInt64
     package let port: UInt64
     package let sharedName: String?
+    package var joinsByList: Bool = false
     package var route: Route = .unresolved
     /// One for each member, this host included.
     package var probes: [Probe] = []
@@ -143,7 +144,9 @@ package struct ClientCheck: Sendable {
     private func limitation(_ route: Route, open: [UInt64]) -> String? {
         guard let sharedName else {
             return
-                "the hosts have no shared name; `daybook host invite --name NAME` on each sets one"
+                "the hosts have no shared name; "
+                + (joinsByList ? "DAYBOOK_SHARED_NAME" : "`daybook host invite --name NAME`")
+                + " on each sets one"
         }
         return switch route {
         case .proxy: "\(sharedName) does not lead straight to the hosts, as with a proxy"

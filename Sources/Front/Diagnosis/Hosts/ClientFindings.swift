@@ -80,6 +80,12 @@ struct ClientFindings {
                     + "see \(Installation.guides)/tls.md.", installation.restart(.gateway)
             )
         }
+        if isSelfIssued(host), host.state == .nameMissing, installation.joinsByList {
+            return (
+                effect + "Set \(installation.setting("shared-name")) to \(name).",
+                installation.restart(.gateway)
+            )
+        }
         guard !isSelfIssued(host) else {
             return host.state == .nameMissing
                 ? (

@@ -8,7 +8,7 @@ extension ClusterExamination {
             forbiddenTargets(at: gateway), unreadableTargets(at: gateway),
             missingHeartbeat(at: gateway), unusableMail(at: gateway),
             unreadableClientSecret(at: gateway), failingSignIn(at: gateway),
-            revokedTokensTried(at: gateway), refusedEvents(at: gateway),
+            revokedTokensTried(at: gateway), refusedEvents(at: gateway), view.enrolmentFindings,
         ]
         return Array(groups.joined())
     }
@@ -61,6 +61,14 @@ extension ClusterExamination {
         let stop = installation.systemctl("disable --now", .node).command
         let (meaning, command) =
             switch exclusion {
+            case _ where installation.joinsByList:
+                (
+                    exclusion == .noNodePort
+                        ? "The other hosts cannot reach it. Set \(installation.setting("cluster-hosts")) again."
+                        : "It serves no clients and sends nothing, and still has the events and the "
+                            + "cluster's keys. If another volume has taken its place, mount that one. "
+                            + installation.replacementSteps(installation.dataDirectory), ""
+                )
             case .removed:
                 (
                     "It serves no clients and sends nothing, until `daybook member add` names it again. "
@@ -92,8 +100,11 @@ extension ClusterExamination {
             return
                 " If they are lost for good, `daybook restore` makes a new cluster from a remaining node."
         }
+        let guide =
+            installation.joinsByList
+            ? "the guide containers.md"
+            : "\"A majority is lost\" in \(Installation.guides)/members.md"
         return " Only if they are lost for good, make a new cluster from this host with `daybook "
-            + "restore`, which may lose the last events: see \"A majority is lost\" in "
-            + "\(Installation.guides)/members.md."
+            + "restore`, which may lose the last events: see \(guide)."
     }
 }

@@ -21,6 +21,17 @@ package struct Response: Sendable {
         self.headers = headers
     }
 
+    /// A line of text, and one for each reason.
+    package init(
+        _ status: Int, _ line: String, _ reasons: [String] = [],
+        headers: [(StaticString, String)] = []
+    ) {
+        let text = ([line] + reasons.map { "- " + $0 }).joined(separator: "\n") + "\n"
+        self.init(
+            status: status, contentType: "text/plain; charset=utf-8", body: Array(text.utf8),
+            headers: headers)
+    }
+
     package static let noStore: [(StaticString, String)] = [("Cache-Control", "no-store")]
 
     /// Caches may keep only what says so: they would keep events after their erasure.

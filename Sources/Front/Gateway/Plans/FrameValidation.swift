@@ -36,7 +36,7 @@ extension RequestPlan {
             return true
         case .respond, .dryRun, .hash, .askProvider, .awaitUse, .settings, .trySink, .subscription,
             .clusterStatus, .withStatus, .targets, .tryTarget, .findTargetKey,
-            .mail, .awaitTrial, .live, .ready, .metrics:
+            .mail, .awaitTrial, .live, .ready, .member, .metrics:
             return true
         }
     }

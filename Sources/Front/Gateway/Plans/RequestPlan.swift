@@ -51,5 +51,7 @@ package enum RequestPlan: Sendable {
     case findTargetKey(isNew: Bool, otherwise: Response)
     case live
     case ready(verbose: Bool)
+    /// Respond with whether the node in this process votes and has caught up.
+    case member
     case metrics
 }

@@ -1,5 +1,6 @@
 package import Crypto
 package import Diagnosis
+package import Linux
 
 /// The settings that only the gateway of `daybook serve` has.
 package struct HostConfiguration: Sendable {
@@ -12,6 +13,8 @@ package struct HostConfiguration: Sendable {
     package var setup: HostSetup = .init()
     /// Reads the key of the hosts' reports, which changes with the authority for peers.
     package var reportKey: @Sendable () -> SecretKey? = { nil }
+    /// Set with `--cluster-hosts`.
+    package var enrolment: Locked<EnrolmentStatus>?
     /// Is told the address at which the gateway listens from now on.
     package var onListen: @Sendable (String) -> Void = { _ in }
 

@@ -1,5 +1,7 @@
+import Bytes
 import ClusterClient
 import Diagnosis
+import Enrolment
 import Gateway
 import HTTPWire
 import Linux
@@ -31,6 +33,8 @@ final class HostStanding {
     private(set) var exclusion: HostExclusion?
     /// Whether the host may yet turn out to be a copy, or to have a wrong clock.
     private(set) var isUnconfirmed: Bool
+    /// A copy of `EnrolmentStatus.isFounding`, which each request reads.
+    private(set) var isFounding: Bool
 
     init?(_ configuration: GatewayConfiguration, webPort: UInt16) {
         guard let host = configuration.host, let port = configuration.inProcessPort else {
@@ -38,10 +42,17 @@ final class HostStanding {
         }
         (self.host, self.port, self.webPort) = (host, port, webPort)
         isUnconfirmed = host.isMember
+        isFounding = host.enrolment?.withLock { $0.isFounding } ?? false
     }
 
     func sweep(_ loop: GatewayServer, now: Instant) {
         guard host.isMember, !loop.isStopping else { return }
+        if isFounding, let members = loop.leaderStatus?.members,
+            members.count(where: { $0.role == .voter }) >= AdmissionDecider.leastVoters
+        {
+            isFounding = false
+            host.enrolment?.withLock { $0.isFounding = false }
+        }
         let silentSince = port.facts.withLock { $0.silentSince }
         // Only a single voter can lead in silence.
         if silentSince != nil, loop.cluster.leader != port.node { lastSilentAt = now }
@@ -105,16 +116,22 @@ final class HostStanding {
 
     // MARK: Requests
 
-    /// The response of an excluded host; nil if it serves the request.
+    /// The response of an excluded host, or of a new cluster to an event; nil if it serves the request.
     func refusal(of connection: ClientConnection, _ loop: GatewayServer) -> Response? {
-        guard let exclusion else { return nil }
+        guard exclusion != nil || isFounding else { return nil }
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         let match = loop.core.state.router.match(head.method, path: head.path, in: bytes.span)
-        if case .route(let route) = match, HostStatus.isServed(route, despite: exclusion) {
-            return nil
+        let route: Route? = if case .route(let route) = match { route } else { nil }
+        let text: String
+        if let exclusion {
+            if let route, HostStatus.isServed(route, despite: exclusion) { return nil }
+            text = LinkText.sentence(exclusion.phrase) + " Use another host."
+        } else {
+            guard route?.recordsEvents == true else { return nil }
+            text = LinkText.sentence(ClusterView.foundingPhrase)
         }
         return loop.core.state.refuse(
-            Refusal(.notReady, LinkText.sentence(exclusion.phrase) + " Use another host."),
+            Refusal(.notReady, text),
             on: Route.Surface(ofPath: head.path, in: bytes.span), requestID: connection.requestID)
     }
 
@@ -131,7 +148,32 @@ final class HostStanding {
         }
     }
 
-    func complete(_ view: inout ClusterView) {
+    /// Whether the request is for the `EnrolmentRoute`, and this host has that.
+    func isEnrolment(_ connection: ClientConnection) -> Bool {
+        guard let enrolment = host.enrolment, connection.http.head.method == .post else {
+            return false
+        }
+        let (bytes, path) = (connection.http.bytes, EnrolmentRoute.path)
+        return bytes.span.equals(path.utf8Span.span, in: connection.http.head.path)
+            && enrolment.withLock { $0.route != nil }
+    }
+
+    /// The response of the `EnrolmentRoute`; nil for all other requests.
+    func enrol(_ connection: ClientConnection, isOversized: Bool) -> Response? {
+        guard isEnrolment(connection) else { return nil }
+        let body = isOversized ? nil : Array(connection.http.bytes[connection.http.body])
+        return host.enrolment?.withLock { $0.respond(to: body, from: connection.peer) }
+    }
+
+    /// The reason why `/health/member` fails; nil if it passes.
+    func memberProblem(in view: ClusterView) -> String? {
+        view.memberProblem(of: UInt64(port.node.value))
+            ?? host.enrolment?.withLock { $0.unreadiness }
+    }
+
+    func complete(_ view: inout ClusterView, showsDetails: Bool) {
+        view.isFounding = isFounding
+        if showsDetails { view.enrolmentFindings = host.enrolment?.withLock { $0.findings } ?? [] }
         let lacksPort = !host.isMember && !view.serves && view.voters.count > 1
         view.exclusion = lacksPort ? .noNodePort : exclusion
         if view.exclusion != nil { (view.serves, view.clients) = (false, nil) }

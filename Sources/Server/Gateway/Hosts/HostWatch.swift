@@ -28,8 +28,10 @@ final class HostWatch: BackgroundWork {
             return
         }
         running = present
+        var check = ClientCheck(by: UInt64(node.value), port: UInt64(port), sharedName: name(host))
+        check.joinsByList = loop.configuration.installation?.joinsByList == true
         let round = ProbeRound(
-            check: ClientCheck(by: UInt64(node.value), port: UInt64(port), sharedName: name(host)),
+            check: check,
             members: loop.status(true).nodes, listen: loop.configuration.listen,
             logName: loop.core.state.settings.logName, authorityPath: host.authorityPath,
             names: loop.configuration.names, security: loop.configuration.security)

@@ -1,8 +1,9 @@
+import Gateway
 import HTTPWire
 import Linux
 
-/// Connects to a host's ports, and blocks. The request for its report has no secret, so any
-/// certificate will do for that.
+/// Connects to a host's ports, and blocks. Its requests have no readable secret, so any
+/// certificate will do for them.
 struct PortProbe: Sendable {
     struct Reply: Sendable {
         var head: HTTPResponseHead = .init()
@@ -19,8 +20,14 @@ struct PortProbe: Sendable {
     let name: String
     let trusts: [TLSContext]
 
-    func ask(_ address: SocketAddress) -> Result<Reply, NodeFailure> {
-        Result { try exchange(with: address) }.mapError {
+    /// Gets the host's report, or posts `enrolling` to the `EnrolmentRoute`.
+    func ask(_ address: SocketAddress, enrolling body: [UInt8]? = nil) -> Result<Reply, NodeFailure>
+    {
+        let target = body == nil ? "GET \(Self.path)" : "POST \(EnrolmentRoute.path)"
+        let head =
+            "\(target) HTTP/1.1\r\nHost: \(address)\r\nConnection: close\r\n"
+            + (body.map { "Content-Length: \($0.count)\r\n" } ?? "") + "\r\n"
+        return Result { try exchange(Array(head.utf8) + (body ?? []), with: address) }.mapError {
             NodeFailure(($0 as? SystemError)?.text ?? "\($0)")
         }
     }
@@ -50,12 +57,10 @@ struct PortProbe: Sendable {
         return poller
     }
 
-    private func exchange(with address: SocketAddress) throws -> Reply {
+    private func exchange(_ request: [UInt8], with address: SocketAddress) throws -> Reply {
         let deadline = Clock.monotonicNanoseconds() + Self.timeoutNanoseconds
         let socket = try StreamSocket.connect(to: address).connecting(by: .inspecting(), to: name)
         let poller = try awaitConnection(socket, until: deadline)
-        let request = Array(
-            "GET \(Self.path) HTTP/1.1\r\nHost: \(address)\r\nConnection: close\r\n\r\n".utf8)
         var (reader, reply, moved) = (HTTPResponseReader(), Reply(), 0)
         while moved < Self.responseBytes {
             switch try reader.next() {

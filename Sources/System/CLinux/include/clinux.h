@@ -144,9 +144,9 @@ int64_t daybook_raise_file_limit(void);
 /// the signal that ended it.
 int daybook_run_script(const char *script, const char *argument);
 /// Starts `program` in a session of its own, without Daybook's variables, and returns its id. The kernel
-/// kills it when the calling thread ends. `words` has `count` texts in a row, its name first. Its output
-/// is appended to the file `output`.
-int daybook_spawn_bound(const char *program, const char *words, int count, const char *output);
+/// kills it when the calling thread ends. `words` has `count` texts in a row, its name first, and then
+/// `added` variables. Its output is appended to the file `output`, or to standard error if that is empty.
+int daybook_spawn_bound(const char *program, const char *words, int count, int added, const char *output);
 int daybook_processor_count(void);
 int daybook_terminal_columns(int descriptor);
 void daybook_name_thread(const char *name);

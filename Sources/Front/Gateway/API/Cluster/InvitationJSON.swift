@@ -18,11 +18,12 @@ enum InvitationJSON {
         .required("link_error", .nullable(.text())),
     ])
 
-    static func encode(_ row: InvitationRow) -> [UInt8] {
+    static func encode(_ row: InvitationRow, reason: String? = nil) -> [UInt8] {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("node", UInt64(row.node.value), to: &body)
         object.member("expires_at", RFC3339.text(row.expiresAt), to: &body)
+        if let reason { object.member("reason", reason, to: &body) }
         object.close(to: &body)
         return body
     }

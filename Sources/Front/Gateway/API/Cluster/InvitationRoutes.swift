@@ -17,7 +17,10 @@ enum InvitationRoutes {
         [.post], "/v1/cluster/invitations",
         summary: "Invite a host to join as a learner that the cluster then promotes",
         permission: ("members", "create"), body: .parameters,
-        parameters: [NodeParameters.node, .required(.digest, .slug), .required(.proof, .slug)],
+        parameters: [
+            NodeParameters.node, .required(.digest, .slug), .required(.proof, .slug),
+            .optional(.reason, .text(200, isName: true)),
+        ],
         options: .destructive, response: .json(InvitationJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try ProviderRoutes.requireAdministrator(request)
@@ -28,6 +31,7 @@ enum InvitationRoutes {
         let node = try NodeParameters.node(in: request.parameters.set, bytes)
         let digest = readHex(.digest, &request.parameters) ?? []
         let proof = readHex(.proof, &request.parameters) ?? []
+        let reason = request.parameters.text(.reason)
         try request.parameters.validateInDeclaredOrder()
         let key = try read(state) { try $0.invitationKey() }
         let expected = HostSecrets.proof(node: node, digest: digest, key: key)
@@ -45,11 +49,11 @@ enum InvitationRoutes {
         {
             row = known
         }
-        let json = InvitationJSON.encode(row)
         return .command(
             request.command(
                 .directory(.invitation(.create(row))), auditedAs: "members/invite",
-                subject: "\(node)", details: json, bytes, then: .respond(.json(json))))
+                subject: "\(node)", details: InvitationJSON.encode(row, reason: reason), bytes,
+                then: .respond(.json(InvitationJSON.encode(row)))))
     }
 
     static let status: Route = .init(

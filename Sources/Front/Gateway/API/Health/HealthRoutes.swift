@@ -2,7 +2,7 @@ import HTTPWire
 
 /// Routes for probes, scrapers and tools. None needs a token.
 enum HealthRoutes {
-    static let all: [Route] = [live, ready, host, metrics, openAPI]
+    static let all: [Route] = [live, ready, member, host, metrics, openAPI]
 
     static let live: Route = .init(
         [.get, .head], "/health/live", summary: "Check that the gateway is running",
@@ -16,6 +16,13 @@ enum HealthRoutes {
         query: [.query("verbose", .text, "list the reasons, even if there are none")],
         options: .unreadyLikeSuccess, response: .media("text/plain"), extraStatuses: [503]
     ) { request, _, _, _ throws(Refusal) in .ready(verbose: request.head.query != nil) }
+
+    static let member: Route = .init(
+        [.get, .head], "/health/member",
+        summary: "Check that the node of this `daybook serve` votes and has caught up",
+        permission: nil, access: .open, options: .unreadyLikeSuccess,
+        response: .media("text/plain"), extraStatuses: [503]
+    ) { _, _, _, _ throws(Refusal) in .member }
 
     static let host: Route = .init(
         [.get], "/health/host", summary: "Read this host's encrypted report to the other hosts",

@@ -1,0 +1,54 @@
+import Bytes
+
+/// The findings that a host of `--cluster-hosts` puts into `ClusterView.enrolmentFindings`.
+package enum EnrolmentFindings {
+    static let founding: Finding = .init(
+        .leaderNotServing, subject: "founding",
+        problem: "No events are accepted: \(ClusterView.foundingPhrase).",
+        meaning: "That takes a few seconds. If it lasts, the logs of the other hosts say why.",
+        command: "")
+
+    /// `reason` is a sentence that states the problem, and any further ones with the remedy.
+    package static func notJoined(_ host: String, reason: String) -> Finding {
+        Finding(
+            .hostNotJoined, subject: host,
+            problem: "\(host) is on the list of hosts, but takes no part in the cluster.",
+            meaning: reason, command: "")
+    }
+
+    package static func replaced(_ host: String, node: UInt32) -> Finding {
+        Finding(
+            .volumeReplaced, subject: host,
+            problem:
+                "\(host) started with an empty volume, and was replaced: node \(node) is removed.",
+            meaning:
+                "No event is lost, and the host copies the log from the others. If you did not "
+                + "empty the volume, check its mount. For 24 hours, another empty volume waits for "
+                + "`daybook member delete`. This finding ends after an hour.",
+            command: "")
+    }
+
+    package static func plainHTTP(on host: String) -> Finding {
+        Finding(
+            .httpsIncomplete, subject: host,
+            problem: "\(host) has HTTPS, but still takes plain HTTP from other machines.",
+            meaning:
+                "Tokens and events of those clients can be read on the network. Change them to "
+                + "https://, then set DAYBOOK_INSECURE_PLAIN_HTTP=false and restart the host.",
+            command: "")
+    }
+
+    package static func refusedNames(_ names: [String], on host: String, directory: String)
+        -> Finding
+    {
+        Finding(
+            .httpsIncomplete, subject: "names on \(host)",
+            problem:
+                "The certificate authority of \(host) does not permit \(names.joined(separator: ", ")).",
+            meaning: "Certificates leave those names out, so clients cannot use them. After the "
+                + "command, give all clients the output of `daybook tls show-ca`.",
+            host: host,
+            command: "daybook tls renew --dir \(ShellWord.quoted(directory)) --permit "
+                + names.joined(separator: ","))
+    }
+}

@@ -1,0 +1,169 @@
+import ClientCommands
+import CommandLine
+import Diagnosis
+import Enrolment
+import Gateway
+import Linux
+import Records
+import Server
+import StoreCommands
+
+/// The thread of a listed host that has a store. It asks the other hosts, performs what the
+/// `AdmissionDecider` says, and reports the problems.
+struct HostAdmission: Sendable {
+    /// A replacement is a finding for this long, which is enough to send its message.
+    private static let replacementMicroseconds: Int = 3_600_000_000
+
+    let status: Locked<EnrolmentStatus>
+    private let list: HostList
+    private let root: String
+    private let node: NodeID
+    private let cluster: Identifier
+    private let isRestored: Bool
+    private let local: LocalServer
+    private let log: ServerLog = .init(source: "host")
+    private var decider: AdmissionDecider = .init()
+    private var lastRemoval: Timestamp?
+    private var replacement: (finding: Finding, at: Timestamp)?
+
+    private var markPath: String { "\(root)/\(StoredFile.newClusterName)" }
+    private var token: HostToken { HostToken(root: root) }
+
+    init(_ list: HostList, root: String, node: NodeID, local: LocalServer) throws {
+        let file = try GenesisFile(reading: "\(root)/\(StoredFile.genesisName)")
+        (self.list, self.root, self.node, self.local) = (list, root, node, local)
+        (cluster, isRestored) = (file.genesis.clusterID, file.restore != nil)
+        status = Locked(EnrolmentStatus(route: list.makeRoute(volume: .store(cluster))))
+        status.withLock {
+            $0.isFounding = SmallFile.exists(markPath)
+            $0.unreadiness = "this host has just started"
+        }
+    }
+
+    /// `inspect` returns the status of the cluster. `httpsFindings` is asked after each round.
+    func start(
+        inspect: @escaping @Sendable () -> ClusterView?,
+        httpsFindings: @escaping @Sendable () -> [Finding]
+    ) throws(SystemError) {
+        _ = try Thread.start(name: "admission") { [self] in
+            var (admission, client) = (self, list.makeClient())
+            while true {
+                let isSettled = inspect().map { admission.runRound($0, client) } ?? false
+                let findings = admission.findings + httpsFindings()
+                status.withLock { $0.findings = findings }
+                Thread.sleep(milliseconds: isSettled ? 5_000 : 1_000)
+            }
+        }
+    }
+
+    private var findings: [Finding] {
+        let since = Timestamp.now.advanced(byMicroseconds: -Self.replacementMicroseconds)
+        return decider.problems.sorted(by: <).map { EnrolmentFindings.notJoined($0, reason: $1) }
+            + (replacement.flatMap { $0.at > since ? [$0.finding] : nil } ?? [])
+    }
+
+    /// Returns true if every listed host has a store of this cluster.
+    private mutating func runRound(_ view: ClusterView, _ client: EnrolmentClient) -> Bool {
+        var unreadiness: String?
+        do { try completeHost(view) } catch { unreadiness = "this host has no token yet: \(error)" }
+        guard let host = status.withLock({ $0.route?.host }), view.exclusion == nil else {
+            status.withLock { $0.unreadiness = unreadiness }
+            return unreadiness == nil
+        }
+        let (snapshot, replies) = (snapshot(of: view), client.askOthers(as: host))
+        let (now, known) = (Timestamp.now, decider.problems)
+        let guests = decider.decide(
+            host, snapshot, replies: replies,
+            lastRemoval: decider.needsLastRemoval ? readLastRemoval(now: now) : nil, now: now)
+        for guest in guests {
+            do { try invite(guest, view) } catch {
+                decider.note(guest, obstacle: "\(list.own) cannot invite it: \(error)")
+            }
+        }
+        for (name, problem) in decider.problems where known[name] != problem {
+            log.write(.info, "a listed host takes no part", [("why", problem)])
+        }
+        if isRestored, decider.isContested {
+            unreadiness = "this host was restored, and another one still has the old store"
+        }
+        let offers = decider.offers
+        status.withLock {
+            $0.route?.host.offers = offers
+            $0.unreadiness = unreadiness
+        }
+        return unreadiness == nil && !SmallFile.exists(markPath)
+            && replies.values.allSatisfy { $0.message?.volume == host.volume }
+    }
+
+    /// Removes the mark of a new cluster once it is outdated, and gives a new volume its token.
+    private func completeHost(_ view: ClusterView) throws {
+        if !status.withLock({ $0.isFounding }), SmallFile.exists(markPath) {
+            // A mark that stays only delays the next start.
+            try? SmallFile.removeDurably(markPath)
+        }
+        guard !SmallFile.exists(token.path), view.exclusion == nil else { return }
+        try TokenResetCommand.commit(token.prepare(), in: root, seconds: 2)
+        try token.install()
+    }
+
+    private func snapshot(of view: ClusterView) -> ClusterSnapshot {
+        let members = view.nodes.map { member in
+            let host = ((try? Endpoint("https://" + member.address))?.host ?? "").lowercased()
+            return ClusterSnapshot.Member(
+                id: NodeID(UInt32(clamping: member.id)),
+                host: list.names.first { SetupHosts.isSameHost($0, host) } ?? host,
+                isVoter: member.isVoter == true, hasDisk: member.incarnation != .some(nil),
+                isReachable: member.isReachable || member.answersLeader == true)
+        }
+        let leads = view.leader == UInt64(node.value)
+        return ClusterSnapshot(
+            members: members, leader: !view.serves ? .absent : leads ? .thisHost : .otherHost)
+    }
+
+    private func connect() throws -> (client: HostClient, pin: [UInt8]) {
+        guard let text = try ServerToken.read(token.path)?.text, let own = local.endpoint,
+            let pin = own.fingerprint
+        else { throw CommandFailure(.local, "\(token.path) has no token. \(token.resetAdvice)") }
+        return (try HostClient(address: own.authority, pin: pin, token: text), pin)
+    }
+
+    /// The log is read again only if the known removal is too old to prevent another.
+    private mutating func readLastRemoval(now: Timestamp) -> Timestamp? {
+        let since = now.advanced(byMicroseconds: -AdmissionDecider.removalPauseMicroseconds)
+        if let lastRemoval, lastRemoval > since { return lastRemoval }
+        // Without a valid token the invitation fails too, and reports it.
+        guard let client = try? connect().client, (try? client.members()) != nil else { return nil }
+        guard let removals = try? client.removals() else { return now }
+        lastRemoval = removals.map(\.time).max()
+        return lastRemoval
+    }
+
+    private mutating func invite(_ guest: AdmissionDecider.Guest, _ view: ClusterView) throws {
+        guard view.hasRules(.v6) else {
+            throw CommandFailure(.refused, "the cluster needs `daybook upgrade finish` first")
+        }
+        let (client, pin) = try connect()
+        let members = try token.advising { try client.members() }
+        let nodePort = HostNetwork.port(of: list.nodeListen) ?? list.port + 1
+        let address = SetupHosts.endpoint(list.own, port: nodePort)
+        if members.count == 1, members[0].address != address {
+            try client.post("members/move", node: node, [("address", address)])
+        }
+        var issuer = try InvitationIssuer(
+            client, cluster: cluster, gateway: SetupHosts.endpoint(list.own, port: list.port),
+            pin: pin, nodePort: nodePort, key: JoinArchive.invitationKey(in: root))
+        if let lost = guest.lostNode {
+            try client.post("members/remove", node: lost)
+            replacement = (EnrolmentFindings.replaced(guest.name, node: lost.value), .now)
+            log.write(
+                .warning, "removed a member whose volume is empty",
+                [("host", guest.name), ("node", "\(lost)")])
+        }
+        let reason =
+            guest.lostNode.map { "replaces node \($0), whose volume was empty" }
+            ?? "is listed in --cluster-hosts"
+        guard let line = try issuer.invite(guest.name, reason: reason) else { return }
+        decider.note(guest, invitation: line.text)
+        log.write(.info, "invited a host", [("host", guest.name), ("node", "\(line.node)")])
+    }
+}

@@ -1,0 +1,77 @@
+import CommandLine
+import Diagnosis
+import Linux
+import Records
+import Server
+import StoreCommands
+
+/// `serve --backup-directory`: starts `daybook backup` every night, as the package's timer does.
+struct NightlyBackup: Sendable {
+    static let flag: Flag = .value(
+        "backup-directory", "DIR",
+        "back up into DIR every night, and keep 14 backups or as many as DAYBOOK_KEEP says")
+
+    /// 04:30 in local time, and up to 15 minutes later so that the hosts do not begin at once.
+    private let startSecond: Int = 16_200 + Int.random(in: 0..<900)
+    private let directory: String
+    private let root: String
+    private let variables: [String: String]
+
+    /// nil without the flag.
+    init?(_ arguments: Arguments, addressFile: String?) throws {
+        guard let directory = arguments.value(Self.flag.name) else { return nil }
+        (self.directory, root) = (directory, try ServerCommands.required(arguments, "data"))
+        variables = [
+            "DAYBOOK_KEEP": Environment.value("DAYBOOK_KEEP") ?? "14",
+            "DAYBOOK_DEADLINE": Environment.value("DAYBOOK_DEADLINE") ?? "6h",
+            "DAYBOOK_HOST_NAME": arguments.value("host-name"),
+            "DAYBOOK_CLUSTER_HOSTS": arguments.value("cluster-hosts"),
+            BackupCommand.nightlyVariable: "true", LocalServer.variable: addressFile,
+        ].compactMapValues(\.self)
+    }
+
+    /// The first backup of a cluster, and one that was missed, begin as soon as the cluster serves.
+    func start(cluster: Identifier, inspect: @escaping @Sendable () -> ClusterView?)
+        throws(SystemError)
+    {
+        _ = try Thread.start(name: "backup") {
+            var lastNight = lastBackup(of: cluster).map(night)
+            while true {
+                Thread.sleep(milliseconds: 1_000)
+                let tonight = night(Int(Clock.wallMicroseconds() / 1_000_000))
+                guard tonight != lastNight, let view = inspect(), view.serves, !view.isFounding,
+                    SmallFile.exists(HostToken(root: root).path) || lastNight != nil
+                else { continue }
+                lastNight = tonight
+                run()
+            }
+        }
+    }
+
+    /// A number that rises by one when a backup is due.
+    private func night(_ second: Int) -> Int {
+        (second + Clock.secondsAheadOfUTC(at: Int64(second) * 1_000_000) - startSecond) / 86_400
+    }
+
+    private func lastBackup(of cluster: Identifier) -> Int? {
+        guard
+            let marker = (try? StoreDirectory(directory)).flatMap({ BackupMarker(in: $0.disk.path) }
+            )
+        else { return nil }
+        return marker.clusterID == cluster ? marker.createdSeconds : nil
+    }
+
+    /// The command prints its own result, and records it in the log.
+    private func run() {
+        let words = [
+            "backup", "--token-file", HostToken(root: root).path, "--metrics",
+            "\(root)/backup.prom", "--", directory,
+        ]
+        do throws(SystemError) {
+            var backup = try BoundProcess(words, output: nil, variables: variables)
+            _ = backup.succeeds()
+        } catch {
+            ServerLog(source: "backup").write(.error, "cannot start", [("why", "\(error)")])
+        }
+    }
+}
