@@ -5,13 +5,15 @@ from pathlib import Path
 from packages.failure import run
 from packages.release import Release
 
+MODE = "u+rw,go=rX,a-s"
 
-def tar(archive: Path, release: Release, inside: Path, *names: str, owner: int = 0) -> None:
+
+def tar(archive: Path, release: Release, inside: Path, *names: str, owner: int = 0, mode: str = MODE) -> None:
     """Makes an archive, or appends to an existing one."""
     run(
         *("tar", "--append", "--file", str(archive), "--format=gnu", "--sort=name"),
         *(f"--mtime=@{release.epoch}", f"--owner=:{owner}", f"--group=:{owner}", "--numeric-owner"),
-        *("--mode=u+rw,go=rX,a-s", "--directory", str(inside), *names),
+        *(f"--mode={mode}", "--directory", str(inside), *names),
     )
 
 

@@ -65,12 +65,6 @@ def write_control(root: Path, work: Path, release: Release, changelog: str) -> N
     )
 
 
-def libraries(work: Path) -> list[str]:
-    """The packages that have the program's libraries: those that it is linked with, and the one it loads."""
-    listed = (work / "substvars").read_text().partition("shlibs:Depends=")[2].splitlines()[0]
-    return [dependency.split()[0] for dependency in listed.split(", ")] + ["libcurl4"]
-
-
 def write_deb(tree: Path, work: Path, release: Release, out: Path) -> Path:
     root = work / "root"
     changelog = CHANGELOG.format(

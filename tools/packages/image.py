@@ -1,13 +1,21 @@
-"""The image for containers: the program and the packages of Debian that it needs, without a shell."""
+"""The image for containers: the program and the packages of Debian that it needs, without a shell.
+
+tools/package packs it. The Dockerfile runs `python3 -m packages.image PROGRAM ROOT`, which lays out the same files.
+"""
 
 import json
+import os
 import shutil
+import sys
+import tempfile
 import time
 from pathlib import Path
 
-from packages.archive import tar
+from packages import dockerfile
+from packages.archive import MODE, tar
 from packages.failure import Failure, run
 from packages.release import ROOT, Release
+from packages.tree import put_program
 
 # Beside the libraries: /etc/os-release, without which scanners skip the packages, the authorities that
 # certify mail servers and sinks, and time zones. Only their scripts need what they depend on.
@@ -15,16 +23,19 @@ MORE_PACKAGES = ["base-files", "ca-certificates", "tzdata"]
 # With a host, so that every engine gives it the same name and none looks for it in a public registry.
 NAME = "localhost/daybook:latest"
 CACHE = ROOT / ".build" / "debian"
-USER = 7400
 DATA = "var/lib/daybook"
+# These belong to the image's user. A new volume takes the owner of the directory that it covers.
+OWNED = ["etc/daybook", "run/daybook-serve", "var/backups/daybook", DATA]
 AUTHORITIES = "etc/ssl/certs/ca-certificates.crt"
-SETTINGS = {
-    "DAYBOOK_DATA": f"/{DATA}",
-    # Other hosts reach the container only by published ports.
-    "DAYBOOK_DEFAULT_LISTEN": "*:7400",
-    "DAYBOOK_INSECURE_PLAIN_HTTP": "true",
-    "SSL_CERT_FILE": f"/{AUTHORITIES}",
-}
+
+
+def libraries(program: Path, work: Path) -> list[str]:
+    """The packages that have the program's libraries: those that it is linked with, and the one it loads."""
+    # dpkg-shlibdeps insists on this file.
+    (work / "debian").mkdir()
+    (work / "debian" / "control").touch()
+    listed = run("dpkg-shlibdeps", "-O", program, inside=work).partition("shlibs:Depends=")[2]
+    return [dependency.split()[0] for dependency in listed.split(", ")] + ["libcurl4"]
 
 
 def with_dependencies(names: list[str]) -> list[str]:
@@ -74,26 +85,35 @@ def write_authorities(root: Path) -> None:
     (root / AUTHORITIES).write_text("".join(file.read_text() for file in certificates))
 
 
-def make_root(tree: Path, packages: list[Path], root: Path) -> None:
-    unpack(packages, root)
+def make_root(program: Path, work: Path, root: Path) -> None:
+    """All files but the directories in `OWNED`. `program` is stripped already."""
+    unpack(download([*with_dependencies(libraries(program, work)), *MORE_PACKAGES], work), root)
     (root / "usr" / "bin").mkdir(parents=True, exist_ok=True)
-    shutil.copy(tree / "bin" / "daybook", root / "usr" / "bin" / "daybook")
+    shutil.copy(program, root / "usr" / "bin" / "daybook")
     write_authorities(root)
-    (root / "etc" / "passwd").write_text(f"daybook:x:{USER}:{USER}::/{DATA}:/usr/sbin/nologin\n")
-    (root / "etc" / "group").write_text(f"daybook:x:{USER}:\n")
+    user = dockerfile.user()
+    (root / "etc" / "passwd").write_text(f"daybook:x:{user}:{user}::/{DATA}:/usr/sbin/nologin\n")
+    (root / "etc" / "group").write_text(f"daybook:x:{user}:\n")
+
+
+def write_layer(root: Path, work: Path, release: Release, layer: Path) -> None:
+    """Owners are set in the archive, so this needs no root."""
+    tar(layer, release, root, *sorted(path.name for path in root.iterdir() if path.name != "tmp"))
+    # The demo keeps its data there.
+    tar(layer, release, root, "tmp", mode="1777")
+    for name in OWNED:
+        (work / "owned" / name).mkdir(parents=True)
+    tar(layer, release, work / "owned", *OWNED, owner=dockerfile.user())
 
 
 def describe(image: str, release: Release) -> None:
     """How the image is run."""
     created = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(release.epoch))
-    labels = {"title": "daybook", "version": release.version, "revision": release.commit}
+    labels = {"version": release.version, "revision": release.commit}
     run(
         *("umoci", "config", "--image", image, "--no-history", "--created", created),
-        *("--os", "linux", "--architecture", release.architecture, "--config.user", f"{USER}:{USER}"),
-        *("--config.entrypoint", "/usr/bin/daybook", "--config.cmd", "serve"),
-        *("--config.volume", f"/{DATA}", "--config.workingdir", f"/{DATA}"),
-        *("--config.exposedports", "7400/tcp", "--config.stopsignal", "SIGTERM"),
-        *(word for name, value in SETTINGS.items() for word in ("--config.env", f"{name}={value}")),
+        *("--os", "linux", "--architecture", release.architecture),
+        *(f"--config.{field}={value}" for field, value in dockerfile.settings()),
         *(
             word
             for name, value in labels.items()
@@ -118,14 +138,11 @@ def name_for_engines(layout: Path) -> None:
     (layout / "manifest.json").write_text(json.dumps([image]) + "\n")
 
 
-def write_image(tree: Path, work: Path, libraries: list[str], release: Release, out: Path) -> Path:
+def write_image(tree: Path, work: Path, release: Release, out: Path) -> Path:
     """An archive with the layout of the Open Container Initiative, which Docker loads too."""
-    packages = download([*with_dependencies(libraries), *MORE_PACKAGES], work)
-    make_root(tree, packages, work / "root")
+    make_root(tree / "bin" / "daybook", work, work / "root")
     layer, layout = work / "layer.tar", work / "layout"
-    tar(layer, release, work / "root", *sorted(path.name for path in (work / "root").iterdir()))
-    (work / "data" / DATA).mkdir(parents=True)
-    tar(layer, release, work / "data", DATA, owner=USER)
+    write_layer(work / "root", work, release, layer)
     image = f"{layout}:daybook"
     run("umoci", "init", "--layout", layout)
     run("umoci", "new", "--image", image)
@@ -137,3 +154,24 @@ def write_image(tree: Path, work: Path, libraries: list[str], release: Release, 
     archive.unlink(missing_ok=True)
     tar(archive, release, layout, *sorted(path.name for path in layout.iterdir()))
     return archive
+
+
+def lay_out(binary: Path, root: Path) -> None:
+    """The files, owners and modes of `write_layer`, for the Dockerfile's last stage to copy. Needs root."""
+    os.umask(0o022)
+    with tempfile.TemporaryDirectory() as work:
+        put_program(binary, Path(work, "daybook"))
+        make_root(Path(work, "daybook"), Path(work), root)
+    run("chown", "--recursive", "--no-dereference", "0:0", root)
+    run("chmod", "--recursive", MODE, root)
+    (root / "tmp").chmod(0o1777)
+    for name in OWNED:
+        (root / name).mkdir()
+        os.chown(root / name, dockerfile.user(), dockerfile.user())
+
+
+if __name__ == "__main__":
+    try:
+        lay_out(Path(sys.argv[1]), Path(sys.argv[2]))
+    except Failure as error:
+        sys.exit(str(error))

@@ -28,16 +28,20 @@ def copy(source: Path, path: Path) -> None:
     shutil.copyfile(source, path)
 
 
-def make_tree(tree: Path, binary: Path, program: Program, release: Release) -> None:
-    (tree / "bin").mkdir(parents=True)
+def put_program(binary: Path, path: Path) -> None:
     # .comment holds the compilers' versions, which nothing reads.
     # The line tables stay, compressed: a crash names its source line by them.
     kept = [f"--keep-section=.debug_{name}" for name in LINE_TABLES]
-    run("strip", "--remove-section=.comment", *kept, "-o", tree / "bin" / "daybook", binary)
-    run("objcopy", "--compress-debug-sections=zlib", tree / "bin" / "daybook")
+    run("strip", "--remove-section=.comment", *kept, "-o", path, binary)
+    run("objcopy", "--compress-debug-sections=zlib", path)
     # The build sets a search path for libraries beside the program; there are none.
-    run("chrpath", "--delete", tree / "bin" / "daybook")
-    (tree / "bin" / "daybook").chmod(0o755)
+    run("chrpath", "--delete", path)
+    path.chmod(0o755)
+
+
+def make_tree(tree: Path, binary: Path, program: Program, release: Release) -> None:
+    (tree / "bin").mkdir(parents=True)
+    put_program(binary, tree / "bin" / "daybook")
     for unit in [*SYSTEMD.glob("*.service"), *SYSTEMD.glob("*.timer")]:
         copy(unit, tree / "lib" / "systemd" / "system" / unit.name)
     for kind in ("sysusers", "tmpfiles"):

@@ -11,6 +11,7 @@ import re
 import shlex
 import shutil
 import signal
+import stat
 import subprocess
 import tarfile
 from pathlib import Path
@@ -217,6 +218,18 @@ class TestImage:
         with image.service(*image.config["Cmd"], DAYBOOK_LISTEN=f"127.0.0.1:{port}"):
             until_ready(port)
 
+    def test_the_user_owns_the_directories_for_volumes_and_may_write_to_tmp(self, image):
+        for name in ("etc/daybook", "run/daybook-serve", "var/backups/daybook", "var/lib/daybook"):
+            found = (image.root / name).stat()
+            assert f"{found.st_uid}:{found.st_gid}" == image.config["User"], name
+        assert stat.S_IMODE((image.root / "tmp").stat().st_mode) == 0o1777
+        assert not (image.root / "bin/sh").exists()
+
+    def test_a_file_of_settings_overrides_those_of_the_image(self, image):
+        assert "/var/lib/daybook" in image.run("config", "serve")
+        (image.root / "etc/daybook/serve.conf").write_text("DAYBOOK_DATA=/elsewhere\n")
+        assert "/elsewhere" in image.run("config", "serve", "--config", "/etc/daybook/serve.conf")
+
     def test_the_image_delivers_an_event_by_https(self, image, scratch):
         fresh_roots.check_delivery(image.root, scratch, image.variables)
 
@@ -226,7 +239,7 @@ class TestImage:
 
     def test_a_gateway_listens_on_every_address_and_a_node_on_its_own(self, image):
         assert "*:7400" in image.run("config", "serve")
-        data, port = image.variables["DAYBOOK_DATA"] + "/cluster", allocate(2)
+        data, port = image.variables["DAYBOOK_DEFAULT_DATA"] + "/cluster", allocate(2)
         finished(["install", "--directory", "--owner", image.user, f"{image.root}{data}"])
         genesis, members = ("--genesis", f"{data}/genesis"), f"1=127.0.0.1:{port + 1}"
         image.run("init", "cluster", *genesis, "--admin-token-file", f"{data}/token", "--members", members)

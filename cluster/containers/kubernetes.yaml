@@ -1,0 +1,130 @@
+# A cluster of three hosts, for any namespace. docs/guides/containers.md says how to start, upgrade and restore it.
+
+# For clients: leads to the hosts that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: daybook
+spec:
+  selector: {app: daybook}
+  ports:
+    - {name: https, port: 7400}
+---
+# Gives each host its name.
+apiVersion: v1
+kind: Service
+metadata:
+  name: daybook-hosts
+spec:
+  clusterIP: None
+  # Hosts become ready only after they have found each other.
+  publishNotReadyAddresses: true
+  selector: {app: daybook}
+  ports:
+    - {name: https, port: 7400}
+    - {name: node, port: 7401}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: daybook
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: daybook}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: daybook
+spec:
+  serviceName: daybook-hosts
+  replicas: 3
+  # No host becomes ready alone. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app: daybook}
+  template:
+    metadata:
+      labels: {app: daybook}
+    spec:
+      automountServiceAccountToken: false
+      # The Service would add variables such as DAYBOOK_PORT, which Daybook reads as settings.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 7400
+        # Otherwise each start would make the keys readable for the group.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          # Only preferred, so that it also runs on fewer than three machines.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: daybook}
+      containers:
+        - name: daybook
+          image: localhost/daybook:latest
+          imagePullPolicy: IfNotPresent
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - name: DAYBOOK_CLUSTER_HOSTS
+              value: "daybook-0.daybook-hosts.$(NAMESPACE).svc,\
+                daybook-1.daybook-hosts.$(NAMESPACE).svc,\
+                daybook-2.daybook-hosts.$(NAMESPACE).svc"
+            - name: DAYBOOK_CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef: {name: daybook, key: secret}
+            - name: DAYBOOK_SHARED_NAME
+              value: daybook.$(NAMESPACE).svc
+            - name: DAYBOOK_BACKUP_DIRECTORY
+              value: /var/backups/daybook
+          ports:
+            - {name: https, containerPort: 7400}
+            - {name: node, containerPort: 7401}
+          # An hour, because a start may have to repair a large store.
+          startupProbe:
+            httpGet: {scheme: HTTPS, port: https, path: /health/live}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 1800
+          livenessProbe:
+            httpGet: {scheme: HTTPS, port: https, path: /health/live}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 12
+          readinessProbe:
+            httpGet: {scheme: HTTPS, port: https, path: /health/member}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources:
+            requests: {cpu: 250m, memory: 512Mi}
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/daybook}
+            - {name: backups, mountPath: /var/backups/daybook}
+            - {name: run, mountPath: /run/daybook-serve}
+      volumes:
+        - {name: run, emptyDir: {}}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}
+    - metadata:
+        name: backups
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}
