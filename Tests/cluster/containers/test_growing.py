@@ -1,0 +1,124 @@
+"""The guide's upgrade, and growing: from three hosts to five, and from 0.6.0's single container to three."""
+
+import re
+
+import pytest
+from support import releases
+from support.containers import block, curl, eventually
+from support.engine import IMAGE
+from support.guides import replaced
+
+pytestmark = pytest.mark.long_only
+
+# 0.6.0's image had the same libraries and user. An image cannot unset variables, so this one starts empty.
+OLD_IMAGE = f"""FROM scratch
+COPY --from={IMAGE} / /
+COPY daybook /usr/bin/daybook
+ENV DAYBOOK_DATA=/var/lib/daybook DAYBOOK_DEFAULT_LISTEN=*:7400 DAYBOOK_INSECURE_PLAIN_HTTP=true
+USER 7400:7400
+ENTRYPOINT ["/usr/bin/daybook"]
+CMD ["serve"]
+"""
+# As 0.6.0's manual has it.
+SINGLE = "docker run -d --name daybook -p 127.0.0.1:7400:7400 -v daybook:/var/lib/daybook "
+ADMINISTRATOR = "--token-file /var/lib/daybook/admin-token"
+
+
+def roll_out(compose):
+    """The guide's upgrade, without its build. Returns once each container is a new one."""
+    before = set(compose.run("docker compose ps --quiet").stdout.split())
+    compose.run(replaced(block("for host in"), {"docker compose build\n": ""}))
+    assert not before & set(compose.run("docker compose ps --quiet").stdout.split())
+
+
+def edit(compose, change):
+    file = compose.folder / "compose.yaml"
+    file.write_text(change(file.read_text()))
+
+
+def with_two_more_hosts(text):
+    service = re.search(r"(?m)^  db3:\n(    .*\n)+", text)[0]
+    copies = "".join(service.replace("db3", f"db{n}").replace("7420", f"74{n - 1}0") for n in (4, 5))
+    volumes = "".join(f"  db{n}-{kind}:\n" for n in (4, 5) for kind in ("data", "backups"))
+    return text.replace(service, service + copies) + volumes
+
+
+class TestThreeHosts:
+    def test_each_host_backs_up_and_doctor_finds_nothing(self, compose):
+        compose.start()
+        compose.until_backed_up()
+        compose.until_well()
+
+    def test_another_container_reaches_the_shared_name_only_by_https(self, compose):
+        client = f'docker run --rm --network daybook_default -v "$PWD/ca.pem:/ca.pem" -e DAYBOOK_TOKEN=$(cat token) {IMAGE}'
+        compose.run(f"{client} replay --newest 1 --to https://daybook:7400 --ca /ca.pem")
+        assert (
+            "HTTPS" in compose.run(f"{client} replay --newest 1 --to http://daybook:7400", code=None).stderr
+        )
+
+    def test_a_new_image_is_rolled_out_while_clients_post(self, compose):
+        numbers = compose.until_whole()
+        compose.run(f"printf 'FROM {IMAGE}\\nLABEL newer=yes\\n' | docker build -t {IMAGE} -")
+        with compose.clients():
+            roll_out(compose)
+        assert compose.until_whole() == numbers
+        compose.assert_nothing_lost()
+
+    def test_three_hosts_become_five(self, compose):
+        with compose.clients():
+            edit(compose, lambda text: replaced(text, {"db1,db2,db3": "db1,db2,db3,db4,db5"}))
+            roll_out(compose)
+            edit(compose, with_two_more_hosts)
+            compose.run("docker compose up --detach --wait")
+        compose.names += ("db4", "db5")
+        compose.until_whole()
+        compose.assert_nothing_lost()
+
+
+def post_in_plain_http(compose, name):
+    plain = replaced(curl(), {"--cacert ca.pem https://localhost": "http://127.0.0.1", "import-17": name})
+    return compose.run(plain, code=None).stdout
+
+
+def until_posted(compose, name):
+    eventually(lambda: "action-successful" in post_in_plain_http(compose, name), f"{name} is acknowledged")
+
+
+def names(rows):
+    return [row["unique_id"] for row in rows]
+
+
+class TestSingleContainerOfTheLastRelease:
+    def test_its_volume_opens_unchanged(self, compose, scratch):
+        (scratch / "old").mkdir()
+        (scratch / "old" / "Dockerfile").write_text(OLD_IMAGE)
+        program = releases.program(releases.BY_VERSION["0.6.0"])
+        compose.run(f"cp {program} {scratch}/old && docker build -t localhost/old {scratch}/old")
+        compose.run(SINGLE + "localhost/old")
+        create = f"docker exec daybook daybook token create --application planox2 {ADMINISTRATOR} > token"
+        eventually(lambda: compose.run(create, code=None).returncode == 0, "0.6.0 makes a token")
+        until_posted(compose, "old")
+        before = compose.run(f"docker exec daybook daybook replay --from 0 {ADMINISTRATOR}").rows
+        compose.run(f"docker stop daybook && docker rm daybook && {SINGLE}{IMAGE}")
+        until_posted(compose, "new")
+        after = compose.run("docker exec daybook daybook replay --from 0").rows
+        assert names(after) == ["old", "new"] and after[0] == before[0]
+
+    def test_it_grows_to_three_and_keeps_events_tokens_and_plain_http(self, compose):
+        before = compose.run("docker exec daybook daybook status --json").json["cluster_id"]
+        compose.run(block("external: true") + block("> .env"))
+        assert compose.until_whole()["db1"] == 1
+        until_posted(compose, "grown")
+        compose.until_finding("db1", "https-incomplete")
+        for host in compose.names:
+            assert compose.status(host)["cluster_id"] == before
+            assert names(compose.daybook(host, "replay --from 0").rows) == ["old", "new", "grown"]
+
+    def test_the_setting_ends_plain_http(self, compose):
+        compose.run(block("curl").splitlines()[0])
+        setting = '  environment:\n    DAYBOOK_INSECURE_PLAIN_HTTP: "false"\n'
+        edit(compose, lambda text: replaced(text, {"  environment:\n": setting}))
+        with compose.clients():
+            roll_out(compose)
+        assert "HTTPS" in post_in_plain_http(compose, "refused")
+        compose.assert_nothing_lost()
