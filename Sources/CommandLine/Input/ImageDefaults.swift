@@ -13,7 +13,8 @@ package enum ImageDefaults {
     ) {
         for flag in flags where flag.hasVariable {
             guard let variable = variables[flag.name], let value = environment(variable),
-                !value.isEmpty
+                // An empty variable of the flag's own takes the default away.
+                !value.isEmpty, environment(flag.variable) == nil
             else { continue }
             switch arguments.origins[flag.name] {
             case nil: break

@@ -155,7 +155,7 @@ package struct ClusterExamination {
         let count = "\(answeringVoters) of \(Counted.text(voters.count, "node"))"
         guard answeringVoters >= majority else {
             let missing = majority - answeringVoters
-            let down = voters.first { !$0.isReachable }
+            let down = voters.first { !$0.isReachable && !isKeptOut($0) }
             findings.append(
                 Finding(
                     .noMajority,
@@ -167,7 +167,9 @@ package struct ClusterExamination {
                         + "refused events again. Start \(missing) more. If the nodes are "
                         + "running, this gateway is cut off from them, and other gateways may "
                         + "still accept events." + majorityRecovery,
-                    host: down.map(host), step: installation.systemctl("start", .node)))
+                    host: down.map(host),
+                    step: down == nil ? .init(command: "") : installation.systemctl("start", .node))
+            )
             return
         }
         if let leader = view.leader {
@@ -218,6 +220,12 @@ package struct ClusterExamination {
                 "Events are accepted. The cluster can tolerate the loss of "
                     + "\(Counted.text(spare, "more node"))."
             }
+        if isKeptOut(node) {
+            return findings.append(
+                Finding(
+                    .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
+                    meaning: meaning + " Its host runs, but takes no part.", command: ""))
+        }
         if node.isLinkRefused { return findings.append(refused(node, meaning: meaning)) }
         let replacement =
             !view.isServe || view.isOneProcess || !view.serves
@@ -231,6 +239,13 @@ package struct ClusterExamination {
                 .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
                 meaning: meaning + clientsSentence + LinkText.lastAttempt(node) + replacement,
                 host: host(node), step: installation.restart(.node)))
+    }
+
+    /// Whether another finding says why the node's host takes no part, so that a restart is no remedy.
+    private func isKeptOut(_ node: NodeView) -> Bool {
+        (view.enrolmentFindings + view.findingsOfHosts).contains {
+            $0.kind == .hostNotJoined && $0.subject == host(node)
+        }
     }
 
     private var clientsSentence: String {

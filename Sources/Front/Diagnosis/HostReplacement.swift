@@ -12,7 +12,10 @@ extension Installation {
         let action =
             isContainer ? "give it an empty volume" : "move everything in \(directory) elsewhere"
         return
-            "To let the host join again, stop it, \(action), and start it. It then joins by itself."
+            "To let the host join again, stop it, \(action), and start it. "
+            + (hasHostList
+                ? "It then joins by itself."
+                : "All hosts need DAYBOOK_CLUSTER_HOSTS and DAYBOOK_CLUSTER_SECRET for that.")
     }
 
     /// `address`: the node's `host:port`, if it is known. Empty if the host needs no command.

@@ -93,6 +93,12 @@ package struct Installation: StatusObject {
         return "DAYBOOK_\(name) in \(isContainer ? "the container's environment" : settingsFile)"
     }
 
+    /// A sentence for advice to delete a directory; empty outside containers.
+    package var deletionHint: String {
+        isContainer
+            ? " The image has no `rm`, so use another container that mounts the volume." : ""
+    }
+
     /// The advice for a cluster that needs one more host.
     var growth: Step {
         guard joinsByList else { return Step(command: "daybook host invite HOST") }

@@ -24,7 +24,7 @@ extension ClusterExamination {
         ReportedStore.all(in: view).filter { !$0.isFromRepair && !$0.mayHoldErased }.map {
             "A restore moved the previous store to \($0.path) on \(host($0.node)). Erasures and "
                 + "retention do not reach it. Before you delete it, `\(Self.recoveryCommand($0.path))` "
-                + "lists what only it has."
+                + "lists what only it has." + installation.deletionHint
         }
     }
 
@@ -41,7 +41,8 @@ extension ClusterExamination {
             problem: "\(title(store.node)) had a log that differed from the majority's, or was "
                 + "damaged. It is set aside in \(store.path).",
             meaning: "If the other nodes' disks were rolled back, that is the only copy of some "
-                + "acknowledged events. \(Self.recoverySteps) Then delete the old store.",
+                + "acknowledged events. \(Self.recoverySteps) Then delete the old store."
+                + installation.deletionHint,
             host: host(store.node), command: Self.recoveryCommand(store.path))
     }
 
@@ -52,7 +53,7 @@ extension ClusterExamination {
             meaning:
                 "Daybook never changes a store that was set aside, and it may have events that "
                 + "exist nowhere else. \(Self.recoverySteps) Then delete it: "
-                + "`rm -r \(ShellWord.quoted(store.path))`.",
+                + "`rm -r \(ShellWord.quoted(store.path))`." + installation.deletionHint,
             host: host(store.node), command: Self.recoveryCommand(store.path))
     }
 

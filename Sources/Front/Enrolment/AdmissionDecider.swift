@@ -136,6 +136,11 @@ package struct AdmissionDecider: Sendable {
                 + "volumes. If a majority of the volumes is lost, run `daybook restore` on a "
                 + "remaining one"
         }
+        guard host.hosts.contains(host.name) else {
+            return
+                "it does not ask the leader, \(host.name), which is not on the list. Let a listed "
+                + "host lead with `daybook transfer`"
+        }
         if message.release != host.release {
             return "it runs release \(message.release), and the leader \(host.release). Give both "
                 + "the same"

@@ -64,7 +64,9 @@ package struct FoundingDecider: Sendable {
         }
         let volumes = messages.map(\.volume) + [host.volume]
         let facts = parts.joined(separator: "; ")
-        guard messages.count == host.others.count, volumes.allSatisfy(\.isVacant) else {
+        guard messages.count == host.others.count, volumes.allSatisfy(\.isVacant),
+            volumes.contains(where: { $0 != .empty })
+        else {
             return facts
         }
         return facts + ". So a cluster has existed, and no host has its store. Mount the volumes, "

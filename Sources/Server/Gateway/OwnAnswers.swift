@@ -64,7 +64,7 @@ extension GatewayServer {
         (view.isRehearsal, view.fileSystem) = (configuration.isRehearsal, configuration.fileSystem)
         view.reportedInstallation = showsAddresses ? configuration.installation : nil
         features.hosts.complete(&view, showsDetails: showsAddresses && tellsAccess)
-        standing?.complete(&view, showsDetails: showsAddresses && tellsAccess)
+        standing?.complete(&view, showsAddresses: showsAddresses)
         if tellsAccess {
             view.alerting = AlertingStatus.view(
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })

@@ -72,13 +72,15 @@ struct HostAdmission: Sendable {
         }
         let (snapshot, replies) = (snapshot(of: view), client.askOthers(as: host))
         let (now, known) = (Timestamp.now, decider.problems)
+        let removal = Result { decider.needsLastRemoval ? try readLastRemoval(now: now) : nil }
         let guests = decider.decide(
-            host, snapshot, replies: replies,
-            lastRemoval: decider.needsLastRemoval ? readLastRemoval(now: now) : nil, now: now)
+            host, snapshot, replies: replies, lastRemoval: try? removal.get(), now: now)
         for guest in guests {
-            do { try invite(guest, view) } catch {
-                decider.note(guest, obstacle: "\(list.own) cannot invite it: \(error)")
-            }
+            do {
+                // Nobody is removed while the time of the last removal is unknown.
+                if guest.lostNode != nil { _ = try removal.get() }
+                try invite(guest, view)
+            } catch { decider.note(guest, obstacle: "\(list.own) cannot invite it: \(error)") }
         }
         for (name, problem) in decider.problems where known[name] != problem {
             log.write(.info, "a listed host takes no part", [("why", problem)])
@@ -91,7 +93,7 @@ struct HostAdmission: Sendable {
             $0.route?.host.offers = offers
             $0.unreadiness = unreadiness
         }
-        return unreadiness == nil && !SmallFile.exists(markPath)
+        return unreadiness == nil && !SmallFile.exists(markPath) && decider.problems.isEmpty
             && replies.values.allSatisfy { $0.message?.volume == host.volume }
     }
 
@@ -128,13 +130,11 @@ struct HostAdmission: Sendable {
     }
 
     /// The log is read again only if the known removal is too old to prevent another.
-    private mutating func readLastRemoval(now: Timestamp) -> Timestamp? {
+    private mutating func readLastRemoval(now: Timestamp) throws -> Timestamp? {
         let since = now.advanced(byMicroseconds: -AdmissionDecider.removalPauseMicroseconds)
         if let lastRemoval, lastRemoval > since { return lastRemoval }
-        // Without a valid token the invitation fails too, and reports it.
-        guard let client = try? connect().client, (try? client.members()) != nil else { return nil }
-        guard let removals = try? client.removals() else { return now }
-        lastRemoval = removals.map(\.time).max()
+        let client = try connect().client
+        lastRemoval = try token.advising(client.removals).map(\.time).max()
         return lastRemoval
     }
 

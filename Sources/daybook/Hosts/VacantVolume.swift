@@ -26,13 +26,15 @@ struct VacantVolume {
     /// The key to which a fetch binds the invitation.
     private let joinKey: [UInt8] = RandomBytes.make(count: InvitationLine.secretBytes)
 
-    /// Returns once `StartCheck` can open the store, finish it, or found it.
+    /// Returns once the volume is not vacant, or this host is to found a cluster. True in that case.
     static func fill(
         _ list: HostList, _ arguments: Arguments, _ signals: Signals.Watch, _ local: LocalServer
-    ) throws {
+    ) throws -> Bool {
         let root = try ServerCommands.required(arguments, "data")
         let backups = arguments.value("backup-directory")
-        guard let volume = try state(of: root, backups: backups), volume.isVacant else { return }
+        guard let volume = try state(of: root, backups: backups), volume.isVacant else {
+            return SmallFile.exists("\(root)/\(StoredFile.newGenesisName)")
+        }
         guard let route = list.makeRoute(volume: volume) else {
             throw UsageError(
                 "a host without a store needs the cluster's secret. \(HostList.secretAdvice)")
@@ -42,7 +44,7 @@ struct VacantVolume {
         try signals.stop { Process.exit(0) }
         let server = try vacant.serve(on: ServerCommands.listenAddress(arguments), local)
         defer { server.stop() }
-        try vacant.askUntilFilled()
+        return try vacant.askUntilFilled()
     }
 
     /// nil if the directory has a store, or one that the start completes.
@@ -93,13 +95,13 @@ struct VacantVolume {
         return try TLSContext.web(TLSFiles(certificate: path, key: path))
     }
 
-    private func askUntilFilled() throws {
+    private func askUntilFilled() throws -> Bool {
         let client = list.makeClient()
         var (decider, pauseSeconds) = (FoundingDecider(), Int32(1))
         while let asker = status.withLock({ $0.route?.host }) {
             let replies = client.askOthers(as: asker)
             // A restore may fill the volume meanwhile.
-            guard let volume = try Self.state(of: root, backups: backups) else { return }
+            guard let volume = try Self.state(of: root, backups: backups) else { break }
             announce(volume)
             var host = asker
             host.volume = volume
@@ -109,9 +111,13 @@ struct VacantVolume {
             case .found:
                 announce(.store(.unknown))
                 log.write(.info, "founds a cluster, because all listed hosts are empty", [])
-                return try mark(isFounding: true)
+                try mark(isFounding: true)
+                return true
             case .join(let invitation, let isFounding):
-                do { return try join(invitation, isFounding: isFounding) } catch {
+                do {
+                    try join(invitation, isFounding: isFounding)
+                    return false
+                } catch {
                     report("it cannot join: \(error)")
                 }
                 Thread.sleep(milliseconds: 1_000 * pauseSeconds)
@@ -121,6 +127,7 @@ struct VacantVolume {
                 Thread.sleep(milliseconds: 1_000)
             }
         }
+        return false
     }
 
     private func join(_ invitation: String, isFounding: Bool) throws {

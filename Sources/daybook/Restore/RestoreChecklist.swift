@@ -233,11 +233,16 @@ struct RestoreChecklist {
             "The log's signing key: proofs of the new log do not verify with the key of "
                 + "\(restored.parent.logName). Give auditors and witnesses the new one, from "
                 + "/tlog/vkey.")
+        let isContainer = Installation.local.isContainer
         items.append(
             hasNewTLS
                 ? "TLS certificates: the authority is new. Give clients the new ca.pem, and install "
                     + "certificates of other authorities again."
-                : "TLS certificates and their authority: reuse the old files, or make new ones.")
+                : isContainer
+                    ? "TLS: a volume that was empty gets a new authority. Give clients the output of "
+                        + "`daybook tls show-ca` then."
+                    : "TLS certificates and their authority: reuse the old files, or make new ones."
+        )
         if let policy = restored.losses.suspendedPolicy {
             items.append(
                 "Scheduled compactions: the retention setting (\(policy)) is suspended. Add missing "
@@ -245,9 +250,10 @@ struct RestoreChecklist {
                     + "--confirm.")
         }
         items.append(
-            "Settings in .conf files and flags: retention (--compact-every, --compact-policy), mail "
+            "Settings in \(isContainer ? "variables" : ".conf files") and flags: retention (--compact-every, --compact-policy), mail "
                 + "logins, --sink-allow for targets and sinks at private addresses, --heartbeat, "
-                + "witnesses and limits. Unless you kept or saved /etc/daybook, set them again.")
+                + "witnesses and limits. Unless you kept or saved "
+                + "\(isContainer ? "the containers' settings" : "/etc/daybook"), set them again.")
         items.append(
             "Backups: make one after the start. Dated backups go on in their directory; one without "
                 + "--keep needs a new directory.")

@@ -1,5 +1,6 @@
 import Bytes
 import CommandLine
+import Diagnosis
 import JSON
 import Linux
 import Records
@@ -105,7 +106,7 @@ enum RestoreCommand {
         let lines = [
             targets.installed.map { _ in "target key: \(keyPath)\n" }, handover?.text,
             aside.map {
-                "the old store is in \($0). Erasures do not reach it: remove it once you have what you need from it\n"
+                "the old store is in \($0). Erasures do not reach it: remove it once you have what you need from it\(Installation.local.isContainer ? "." : "")\(Installation.local.deletionHint)\n"
             },
             replacement.map { _ in "next: start Daybook\n" },
         ]

@@ -1,5 +1,6 @@
 import Bytes
 import CommandLine
+import Diagnosis
 import Linux
 import Restoration
 import SegmentLog
@@ -22,6 +23,7 @@ final class StoreReplacement {
     private let old: StoreDirectory?
     private var lock: FileLock?
     private var isBuilding: Bool = false
+    private let hasMembers: Bool
 
     /// The directory in which the new log and its companions are made.
     var staging: String { "\(root)/\(StoredFile.stagingFolder)" }
@@ -60,6 +62,7 @@ final class StoreReplacement {
 
     /// `hasMembers`: the command names the new cluster's nodes.
     init(_ data: String, hasMembers: Bool) throws {
+        self.hasMembers = hasMembers
         switch try StoreLayout(data) {
         case .missing(let problem) where problem.isUnmounted:
             throw CommandFailure(.local, problem.text)
@@ -113,6 +116,10 @@ final class StoreReplacement {
         let aside = try setAside(owner: owner)
         for name in Self.companions where SmallFile.exists("\(staging)/\(name)") {
             try Links.rename("\(staging)/\(name)", to: "\(root)/\(name)")
+        }
+        if aside == nil, hasMembers || Installation.local.hasHostList {
+            try SmallFile.writeDurably("\(root)/\(StoredFile.httpsOnlyName)", [])
+            try owner?.take(file: "\(root)/\(StoredFile.httpsOnlyName)")
         }
         try Links.rename(staging, to: node)
         return aside

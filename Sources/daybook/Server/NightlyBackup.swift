@@ -16,11 +16,14 @@ struct NightlyBackup: Sendable {
     private let directory: String
     private let root: String
     private let variables: [String: String]
+    /// A listed host makes its token once it has joined.
+    private let awaitsToken: Bool
 
     /// nil without the flag.
     init?(_ arguments: Arguments, addressFile: String?) throws {
         guard let directory = arguments.value(Self.flag.name) else { return nil }
         (self.directory, root) = (directory, try ServerCommands.required(arguments, "data"))
+        awaitsToken = arguments.value("cluster-hosts") != nil
         variables = [
             "DAYBOOK_KEEP": Environment.value("DAYBOOK_KEEP") ?? "14",
             "DAYBOOK_DEADLINE": Environment.value("DAYBOOK_DEADLINE") ?? "6h",
@@ -40,7 +43,7 @@ struct NightlyBackup: Sendable {
                 Thread.sleep(milliseconds: 1_000)
                 let tonight = night(Int(Clock.wallMicroseconds() / 1_000_000))
                 guard tonight != lastNight, let view = inspect(), view.serves, !view.isFounding,
-                    SmallFile.exists(HostToken(root: root).path) || lastNight != nil
+                    !awaitsToken || SmallFile.exists(HostToken(root: root).path)
                 else { continue }
                 lastNight = tonight
                 run()

@@ -45,9 +45,10 @@ struct ServeCommand {
         let backsUp = arguments.value(NightlyBackup.flag.name) != nil
         local = LocalServer(fallback: backsUp ? "\(directory)/address" : nil)
         backup = try NightlyBackup(arguments, addressFile: local.path)
-        if let list = flags.hostList { try VacantVolume.fill(list, arguments, signals, local) }
-        // A listed host is still without a store only if it has decided to found.
-        store = try StartCheck.prepareServe(directory, isMember: isMember && flags.hostList == nil)
+        let founds = try flags.hostList.map { [local] in
+            try VacantVolume.fill($0, arguments, signals, local)
+        }
+        store = try StartCheck.prepareServe(directory, isMember: isMember && founds != true)
         certificates = HostCertificates(data: directory)
         renewal = try CertificateRenewal(
             certificates, names: certifiedNames, node: isMember ? store.node : nil,
@@ -58,7 +59,8 @@ struct ServeCommand {
     }
 
     private var plainClients: GatewayConfiguration.PlainClients {
-        flags.plainClients == .all && SmallFile.exists("\(directory)/\(StoredFile.httpsOnlyName)")
+        flags.plainClients == .all && flags.hostList != nil
+            && SmallFile.exists("\(directory)/\(StoredFile.httpsOnlyName)")
             ? .loopback : flags.plainClients
     }
 

@@ -35,14 +35,24 @@ enum FirstStart {
     static func prepare(_ directory: String, _ arguments: Arguments) throws {
         guard let path = arguments.value("founding") else { return }
         let genesis = arguments.value("genesis")
-        // Without daybook-node.service, nobody moves the file from where the archive has put it.
-        guard let unpacked = genesis.map({ "\(SmallFile.parent(of: $0))/\(fileName)" }),
+        if let unpacked = genesis.map({ "\(SmallFile.parent(of: $0))/\(fileName)" }),
             !SmallFile.exists(path), SmallFile.exists(unpacked)
-        else { return try prepare(directory, allowedBy: path, genesis: genesis) }
-        let wasFounded = SmallFile.exists("\(directory)/\(FileName.identity)")
-        // A node that has run before also starts beside a copy that it cannot remove.
-        do { try prepare(directory, allowedBy: unpacked, genesis: genesis) } catch  where wasFounded
-        {}
+        {
+            try move(unpacked, to: path, for: directory)
+        }
+        try prepare(directory, allowedBy: path, genesis: genesis)
+    }
+
+    /// Does what daybook-node.service does before a start. The file that the archive has put beside the
+    /// genesis is gone before its copy counts, so one that cannot be removed founds nothing.
+    private static func move(_ unpacked: String, to path: String, for directory: String) throws {
+        guard !SmallFile.exists("\(directory)/\(FileName.identity)") else {
+            try? SmallFile.removeDurably(unpacked)
+            return
+        }
+        try SmallFile.writeDurably(path + ".new", SmallFile.read(unpacked, limit: limit))
+        try remove(unpacked)
+        try Links.rename(path + ".new", to: path)
     }
 
     static func prepare(_ directory: String, allowedBy path: String, genesis: String?) throws {
@@ -84,6 +94,10 @@ enum FirstStart {
                 try RestoredArchive.install(as: directory, node: node, file, at: genesisPath)
             }
         }
+        try remove(path)
+    }
+
+    private static func remove(_ path: String) throws {
         do throws(SystemError) {
             try SmallFile.removeDurably(path)
         } catch {

@@ -130,6 +130,9 @@ def test_two_lost_volumes_wait_for_a_restore(hosts):
     hosts.until_unready(1, f"{name(3)} does not answer")
     hosts.start(3)
     hosts.until_unready(1, "daybook restore")
+    for host in (1, 2):
+        hosts.until_finding(3, "host-not-joined", f"{name(host)} has an empty volume")
+    assert "systemctl" not in json.dumps(hosts.status(3)["findings"])
     hosts.kill(2, 3)
     data = hosts.data(3)
     daybook(
@@ -219,6 +222,90 @@ def test_a_longer_list_grows_the_cluster_and_names_what_the_authority_lacks(host
     hosts.start(4)
     hosts.until_members(4)
     assert len(hosts.voters(4)) == 5
+    # Nor does a leader that has left the list, whose invitation nobody would fetch.
+    for host in (1, 3):
+        hosts.kill(host)
+        hosts.start(host)
+        hosts.until_members(1, 2, 3, 4)
+    hosts.lose_volume(2)
+    before = hosts.voters(4)
+    until(
+        lambda: hosts.run(4, "transfer", str(before[name(4)]), code=None).returncode == 0,
+        SECONDS,
+        "host 4 leads",
+    )
+    hosts.start(2)
+
+    def outcome():
+        findings = json.dumps(hosts.status(4).get("findings"))
+        # An election may have made a listed host the leader.
+        return "not on the list" in findings or hosts.ask(2, "GET", "/health/member")[0] == 200
+
+    until(outcome, SECONDS, "the leader names the obstacle")
+    assert "removed a member" not in hosts.processes[4].said()
+
+
+def test_nobody_is_removed_while_the_last_removal_is_unknown(hosts):
+    form(hosts)
+    before = hosts.voters(1)
+    tokens = {host: (hosts.data(host) / "admin-token").read_text() for host in (1, 2)}
+    for host in tokens:
+        (hosts.data(host) / "admin-token").write_text("lost\n")
+    hosts.lose_volume(3)
+    hosts.start(3)
+    hosts.until_unready(3, "daybook token reset")
+    for host, token in tokens.items():
+        (hosts.data(host) / "admin-token").write_text(token)
+    hosts.until_members(1, 2, 3)
+    assert hosts.voters(1) == before | {name(3): 4}
+
+
+def test_a_restore_onto_a_new_volume_takes_no_plain_http(hosts):
+    hosts.start(1, backs_up=True, DAYBOOK_CLUSTER_HOSTS=None)
+    until(lambda: (hosts.backups(1) / "latest").exists(), SECONDS, "the single server has a backup")
+    hosts.kill(1)
+    members = f"1={name(2)}:{hosts.port + 1}"
+    daybook("restore", hosts.backups(1), "--data", hosts.data(2), "--replace", "--members", members)
+    hosts.start(2, DAYBOOK_DEFAULT_INSECURE_PLAIN_HTTP="true")
+    hosts.until_finding(2, "host-not-joined")
+    assert "https-incomplete" not in json.dumps(hosts.status(2))
+
+
+def test_a_backup_without_a_token_fails_aloud(hosts):
+    hosts.start(1, DAYBOOK_CLUSTER_HOSTS=None)
+    until(lambda: hosts.status(1).get("serves"), SECONDS, "the single server runs")
+    hosts.kill(1)
+    (hosts.data(1) / "admin-token").unlink()
+    hosts.start(1, backs_up=True, DAYBOOK_CLUSTER_HOSTS=None)
+    until(lambda: "If the token is lost" in hosts.processes[1].said(), SECONDS, "the backup names its cause")
+
+
+@pytest.mark.parametrize(
+    ("variables", "file", "has_store", "expected"),
+    [
+        ({}, "", False, "default"),
+        ({}, "data = DIR/file", False, "file"),
+        ({}, "data = DIR/file", True, "default"),
+        ({"DAYBOOK_DATA": "DIR/variable"}, "data = DIR/file", True, "variable"),
+    ],
+)
+def test_the_image_sets_only_defaults(scratch, variables, file, has_store, expected):
+    (scratch / "default").mkdir()
+    if has_store:
+        (scratch / "default" / "identity").touch()
+    (scratch / "node.conf").write_text(file.replace("DIR", str(scratch)) + "\n")
+    environment = {key: value.replace("DIR", str(scratch)) for key, value in variables.items()}
+    environment["DAYBOOK_DEFAULT_DATA"] = str(scratch / "default")
+    shown = daybook("config", "node", "--config", scratch / "node.conf", environment=environment)
+    assert str(scratch / expected) in shown.stdout
+
+
+def test_an_empty_variable_takes_the_default_of_plain_http_away(scratch):
+    image = {"DAYBOOK_DEFAULT_INSECURE_PLAIN_HTTP": "true", "DAYBOOK_DEFAULT_LISTEN": "*:7400"}
+    daybook("config", "serve", "--data", scratch, environment=image)
+    daybook(
+        "config", "serve", "--data", scratch, environment=image | {"DAYBOOK_INSECURE_PLAIN_HTTP": ""}, code=2
+    )
 
 
 @pytest.mark.parametrize("has_store", [False, True])

@@ -12,7 +12,8 @@ import subprocess
 import tarfile
 
 import pytest
-from support.harness import read_text, until
+from support.harness import BINARY, read_text, until
+from support.machine import require_namespaces
 from support.ports import allocate
 from support.program import Daybook, daybook
 from support.wire import CREATE, event
@@ -252,6 +253,25 @@ class TestThreeHosts:
         site.hosts[0].start_node()
         site.until_replicated("setup-4")
         until(lambda: "runs out" not in site.status(), 60, "no old certificate is in use", 0.2)
+
+
+def test_without_systemd_a_node_founds_once_and_only_if_it_can_remove_the_file(scratch):
+    port, data, etc = allocate(2), scratch / "data", scratch / "etc"
+    daybook("setup", "--hosts", ",".join(HOSTS), "--port", str(port), "--out", scratch / "setup")
+    for folder in (data, etc):
+        folder.mkdir()
+    subprocess.run(["tar", "-xf", scratch / "setup" / f"{HOSTS[0]}.tar", "-C", etc], check=True)
+    words = ("node", "--data", data / "node", "--founding", data / "founding", "--genesis", etc / "genesis")
+    read_only = f'mount --bind -o ro {etc} {etc} && exec "$0" "$@"'
+    require_namespaces("--mount")
+    for _ in range(2):
+        done = daybook("--mount", "sh", "-c", read_only, BINARY, *words, binary="unshare", code=4)
+        assert "must be gone before the node runs" in done.stderr
+        assert not (data / "node").exists()
+    with Daybook(*words):
+        until(lambda: (data / "node" / "identity").exists() and not (data / "founding").exists(), 60, "it founds")
+    shutil.rmtree(data / "node")
+    assert "is gone" in daybook(*words, code=4).stderr
 
 
 SETTINGS = "# ours\nlisten = 127.0.0.1:1\nrequest-deadline-ms = 70\n\nallowed-origin=https://a.example\n"

@@ -171,9 +171,11 @@ final class HostStanding {
             ?? host.enrolment?.withLock { $0.unreadiness }
     }
 
-    func complete(_ view: inout ClusterView, showsDetails: Bool) {
+    func complete(_ view: inout ClusterView, showsAddresses: Bool) {
         view.isFounding = isFounding
-        if showsDetails { view.enrolmentFindings = host.enrolment?.withLock { $0.findings } ?? [] }
+        if showsAddresses {
+            view.enrolmentFindings = host.enrolment?.withLock { $0.findings } ?? []
+        }
         let lacksPort = !host.isMember && !view.serves && view.voters.count > 1
         view.exclusion = lacksPort ? .noNodePort : exclusion
         if view.exclusion != nil { (view.serves, view.clients) = (false, nil) }
