@@ -2,7 +2,7 @@
 #
 #   docker build -t localhost/daybook -f cluster/containers/Dockerfile .
 #
-# `--build-arg BUILD=quick` takes a third of the time, and gives a slow program that is only for trying.
+# `--build-arg BUILD=quick` compiles sooner, and gives a slow program that is only for trying.
 ARG BASE=swift:6.3-bookworm
 
 FROM ${BASE} AS build

@@ -1,6 +1,5 @@
 """Docker Compose runs the guide's commands on the shipped file. No acknowledged event is lost on the way."""
 
-import json
 import time
 
 from support.containers import block, curl, eventually
@@ -30,12 +29,13 @@ class TestCompose:
         start = time.monotonic()
         compose.run(up)
         record_property("seconds_to_three_voters", round(time.monotonic() - start, 1))
-        compose.run(status)
+        eventually(lambda: compose.run(status, code=None).returncode == 0, "the cluster takes events")
         compose.until_whole()
         assert len({compose.status(host)["cluster_id"] for host in compose.names}) == 1
 
     def test_the_first_token_posts_an_event(self, compose):
-        assert json.loads(compose.run(block("curl")).stdout)["status"] == "action-successful"
+        compose.run(block("curl"))
+        compose.until_acknowledged(curl())
 
     def test_plain_http_is_refused_at_the_published_port(self, compose):
         said = compose.run(replaced(curl(), {"--cacert ca.pem https:": "http:"})).stdout
@@ -52,10 +52,12 @@ class TestCompose:
         compose.assert_nothing_lost()
 
     def test_replay_shows_two_revisions_and_compaction_leaves_one(self, compose):
-        compose.run(replaced(curl(), {'"start_time"': '"stop_time": "2026-11-02T06:01:00Z", "start_time"'}))
+        compose.until_acknowledged(
+            replaced(curl(), {'"start_time"': '"stop_time": "2026-11-02T06:01:00Z", "start_time"'})
+        )
         assert revisions(compose) == [1, 2]
         assert "import-17" in compose.run(block("compact --wait")).stdout
-        assert revisions(compose) == [2]
+        eventually(lambda: revisions(compose) == [2], "only the newest revision is left")
 
     def test_the_lost_volume_of_the_first_host_is_replaced(self, compose):
         before = compose.until_whole()

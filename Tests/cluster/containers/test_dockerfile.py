@@ -1,7 +1,7 @@
 """The Dockerfile builds from a source archive, and gives the image of tools/package. The README's demo runs in it."""
 
+import os
 import re
-import shlex
 import shutil
 import tarfile
 from pathlib import Path
@@ -18,6 +18,7 @@ pytestmark = pytest.mark.long_only
 
 BUILD_SECONDS = 7_200
 SETTINGS = ("Cmd", "Entrypoint", "ExposedPorts", "StopSignal", "User", "Volumes", "WorkingDir")
+CONTROL_C = b"\x03"
 BUILDERS = {"classic": "DOCKER_BUILDKIT=0", "buildkit": "DOCKER_BUILDKIT=1"}
 # Spares the compilation, for all builds but the README's.
 PREBUILT = """#!/bin/sh -e
@@ -47,6 +48,14 @@ def described(engine):
     engine.run(f"docker create --name files {IMAGE} && docker export files >files.tar && docker rm -v files")
     with tarfile.open(engine.directory / "files.tar") as files:
         return {(file.name, oct(file.mode), file.uid, file.gid, file.size) for file in files} | settings
+
+
+@pytest.fixture
+def terminal():
+    ends = os.openpty()
+    yield ends
+    for end in ends:
+        os.close(end)
 
 
 class TestDockerfile:
@@ -82,11 +91,13 @@ class TestDockerfile:
         compose.start()
         compose.run("docker compose down --volumes")
 
-    def test_the_commands_of_the_readme_open_the_demo(self, engine, scratch):
-        build, run = guide("docker build", "README.md").splitlines()
+    def test_the_first_command_of_the_readme_compiles_the_program(self, engine, scratch):
+        build = guide("docker build", "README.md").splitlines()[0]
         engine.run(build, inside=copy_source(scratch / "archive"), seconds=BUILD_SECONDS)
-        # `script` gives the command a terminal, whose input stays open.
-        demo = engine.start("bash", "-c", f"script -qefc {shlex.quote(run)} demo.txt < <(sleep infinity)")
+
+    def test_the_second_opens_the_demo(self, engine, terminal):
+        keyboard, device = terminal
+        demo = engine.start("bash", "-c", guide("docker build", "README.md").splitlines()[1], stdin=device)
 
         def link():
             assert demo.poll() is None, engine.log("bash").read_text()
@@ -104,5 +115,5 @@ class TestDockerfile:
             ("daybook replay", "compaction completed"),
         ):
             assert expected in engine.run(shell + guide(words, "README.md")).output
-        engine.run("docker kill --signal INT daybook-demo")
+        os.write(keyboard, CONTROL_C)
         assert demo.wait(300) == 0

@@ -6,7 +6,7 @@ import pytest
 from support import releases
 from support.containers import block, curl, eventually
 from support.engine import IMAGE
-from support.guides import replaced
+from support.guides import guide, replaced
 
 pytestmark = pytest.mark.long_only
 
@@ -75,13 +75,8 @@ class TestThreeHosts:
         compose.assert_nothing_lost()
 
 
-def post_in_plain_http(compose, name):
-    plain = replaced(curl(), {"--cacert ca.pem https://localhost": "http://127.0.0.1", "import-17": name})
-    return compose.run(plain, code=None).stdout
-
-
-def until_posted(compose, name):
-    eventually(lambda: "action-successful" in post_in_plain_http(compose, name), f"{name} is acknowledged")
+def plain_post(name):
+    return replaced(curl(), {"--cacert ca.pem https://localhost": "http://127.0.0.1", "import-17": name})
 
 
 def names(rows):
@@ -97,10 +92,10 @@ class TestSingleContainerOfTheLastRelease:
         compose.run(SINGLE + "localhost/old")
         create = f"docker exec daybook daybook token create --application planox2 {ADMINISTRATOR} > token"
         eventually(lambda: compose.run(create, code=None).returncode == 0, "0.6.0 makes a token")
-        until_posted(compose, "old")
+        compose.until_acknowledged(plain_post("old"))
         before = compose.run(f"docker exec daybook daybook replay --from 0 {ADMINISTRATOR}").rows
-        compose.run(f"docker stop daybook && docker rm daybook && {SINGLE}{IMAGE}")
-        until_posted(compose, "new")
+        compose.run("docker stop daybook && docker rm daybook\n" + guide("docker run", "installing"))
+        compose.until_acknowledged(plain_post("new"))
         after = compose.run("docker exec daybook daybook replay --from 0").rows
         assert names(after) == ["old", "new"] and after[0] == before[0]
 
@@ -108,8 +103,9 @@ class TestSingleContainerOfTheLastRelease:
         before = compose.run("docker exec daybook daybook status --json").json["cluster_id"]
         compose.run(block("external: true") + block("> .env"))
         assert compose.until_whole()["db1"] == 1
-        until_posted(compose, "grown")
+        compose.until_acknowledged(plain_post("grown"))
         compose.until_finding("db1", "https-incomplete")
+        compose.run("docker ps --filter volume=daybook-backups | grep daybook-db1-1")
         for host in compose.names:
             assert compose.status(host)["cluster_id"] == before
             assert names(compose.daybook(host, "replay --from 0").rows) == ["old", "new", "grown"]
@@ -120,5 +116,5 @@ class TestSingleContainerOfTheLastRelease:
         edit(compose, lambda text: replaced(text, {"  environment:\n": setting}))
         with compose.clients():
             roll_out(compose)
-        assert "HTTPS" in post_in_plain_http(compose, "refused")
+        assert "HTTPS" in compose.run(plain_post("refused")).stdout
         compose.assert_nothing_lost()

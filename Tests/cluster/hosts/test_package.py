@@ -212,6 +212,11 @@ class TestImage:
     def image(cls, as_root, packages, scratch):
         return Image(packages.image, scratch)
 
+    def test_a_file_of_settings_overrides_those_of_the_image_while_it_has_no_store(self, image):
+        assert "/var/lib/daybook" in image.run("config", "serve")
+        (image.root / "etc/daybook/serve.conf").write_text("DAYBOOK_DATA=/elsewhere\n")
+        assert "/elsewhere" in image.run("config", "serve", "--config", "/etc/daybook/serve.conf")
+
     def test_the_image_serves_as_a_user_without_rights(self, image):
         assert image.user not in ("", "0", "root")
         port = allocate(1)
@@ -224,11 +229,6 @@ class TestImage:
             assert f"{found.st_uid}:{found.st_gid}" == image.config["User"], name
         assert stat.S_IMODE((image.root / "tmp").stat().st_mode) == 0o1777
         assert not (image.root / "bin/sh").exists()
-
-    def test_a_file_of_settings_overrides_those_of_the_image(self, image):
-        assert "/var/lib/daybook" in image.run("config", "serve")
-        (image.root / "etc/daybook/serve.conf").write_text("DAYBOOK_DATA=/elsewhere\n")
-        assert "/elsewhere" in image.run("config", "serve", "--config", "/etc/daybook/serve.conf")
 
     def test_the_image_delivers_an_event_by_https(self, image, scratch):
         fresh_roots.check_delivery(image.root, scratch, image.variables)

@@ -203,9 +203,14 @@ class Compose(Hosts):
     def start(self) -> dict[str, int]:
         """Follows the guide up to the first event, and posts some more. Returns the hosts' numbers."""
         self.run(block("> .env"))
-        assert "action-successful" in self.run(block("curl")).stdout
+        self.run(block("curl"))
+        self.until_acknowledged(curl())
         self.post()
         return self.until_whole()
+
+    def until_acknowledged(self, post: str) -> None:
+        """Repeats a command that posts, as a client would during an election."""
+        eventually(lambda: "action-successful" in self.run(post, code=None).stdout, f"success of {post}")
 
     def empty(self, *hosts: str) -> None:
         """The guide's commands, each for all these hosts before the next."""

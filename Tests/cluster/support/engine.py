@@ -153,12 +153,14 @@ class Engine:
         enter = ("nsenter", "--target", self.first_process, *NAMESPACES)
         return [*enter, "env", "-i", "-C", str(inside or self.directory), *variables, *map(str, words)]
 
-    def start(self, *words: object, inside: Path | None = None) -> subprocess.Popen[bytes]:
+    def start(
+        self, *words: object, inside: Path | None = None, stdin: int = subprocess.DEVNULL
+    ) -> subprocess.Popen[bytes]:
         """Starts a program that runs until the engine ends. `log` has its output."""
         with self.log(str(words[0])).open("ab") as log:
             command = self.command(*words, inside=inside)
             self.daemons.append(
-                subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
+                subprocess.Popen(command, stdin=stdin, stdout=log, stderr=log, process_group=0)
             )
         return self.daemons[-1]
 
