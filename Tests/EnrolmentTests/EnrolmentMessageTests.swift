@@ -63,7 +63,9 @@ struct EnrolmentMessageTests {
         var random = RandomSource(seed: 119)
         for _ in 0..<sampleSize(20_000) {
             var message = EnrolmentMessage()
-            message.volume = random.pick([.empty, .emptyWithBackups, .joining, .store(nonce)])
+            message.volume = random.pick([
+                .empty, .emptyWithBackups(newest: "2027"), .joining, .store(nonce),
+            ])
             (message.sender, message.obstacle) = (
                 random.pick(["", "db1"]), random.pick(["", "é\n"])
             )

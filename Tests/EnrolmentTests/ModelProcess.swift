@@ -31,7 +31,8 @@ final class ModelProcess {
 
     private func announceVolume() {
         host.isFounding = volume.hasFoundingMark
-        let vacant: VolumeState = world.backups.contains(host.name) ? .emptyWithBackups : .empty
+        let vacant: VolumeState =
+            world.backups.contains(host.name) ? .emptyWithBackups(newest: "") : .empty
         host.volume =
             volume.store.map { .store($0.cluster.id) } ?? (volume.isJoining ? .joining : vacant)
     }

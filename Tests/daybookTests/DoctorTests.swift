@@ -78,7 +78,7 @@ struct DoctorTests {
         root(#""sinks":[{"name":"siem",\#(members)}]"#)
     }
     private static func listed(_ kind: FindingKind) -> (String, String, String) {
-        root(#""enrolment_findings":[{"finding":"\#(kind.rawValue)"}]"#)
+        root(#""setup_findings":[{"finding":"\#(kind.rawValue)"}]"#)
     }
     private static func backup(_ members: String) -> (String, String, String) {
         root(
@@ -108,7 +108,7 @@ struct DoctorTests {
         case .hostUnusable: root(#""clients":{"hosts":[{"node":2,"state":"name-missing"}]}"#)
         case .sharedNameIncomplete: root(#""clients":{"only_listed":1}"#)
         case .hostExcluded: root(#""host_excluded":"removed""#)
-        case .hostNotJoined, .volumeReplaced, .httpsIncomplete: listed(kind)
+        case .hostNotJoined, .volumeReplaced, .volumeTemporary, .httpsIncomplete: listed(kind)
         case .settingsDiffer:
             root(#""shared_settings":["A"],"clients":{"hosts":[{"node":2,"setup":{}}]}"#)
         case .diskWentBack: node(#""disk_went_back":true"#)

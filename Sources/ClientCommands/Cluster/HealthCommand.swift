@@ -25,11 +25,16 @@ package enum HealthCommand {
             endpoints, token: nil,
             security: needsAuthority ? try TLSContext.client(authority: arguments.value("ca")) : nil
         )
-        let (status, body): (Int, [UInt8])
+        let (head, body): (HTTPResponseHead, [UInt8])
         do throws(HTTPFailure) {
-            status = try client.send(HTTPRequest(target: "/health/member")).status
+            head = try client.send(HTTPRequest(target: "/health/member"))
             body = try client.collectBody(limit: 65_536)
         } catch { throw error.failure }
+        let status = head.status
+        // An excluded host refuses every route, with a problem document.
+        if status == 503, body.first == UInt8(ascii: "{") {
+            throw ServiceRefusal(head, body).failure
+        }
         let text = Printable.lines(String(decoding: body, as: UTF8.self))
         guard status == 200 && text == "ready\n" || status == 503 else {
             throw CommandFailure(

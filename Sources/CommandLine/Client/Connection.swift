@@ -52,14 +52,18 @@ package enum TokenSource {
             text = variable
             origin = "DAYBOOK_TOKEN"
         } else {
+            let local = Installation.local
+            if local.isContainer, local.hasHostList, !SmallFile.exists(ServerToken.path) {
+                throw UsageError(
+                    "no token: a host gets its own once it has joined. `daybook health` says what it waits for"
+                )
+            }
             let saved: String =
                 login().map { "add --as \(ShellWord.quoted($0)) to use that saved login, " } ?? ""
             throw UsageError(
                 "no token: \(saved)give --token-file FILE, or set DAYBOOK_TOKEN. The administrator's token "
                     + "is the file admin-token in the server's data directory"
-                    + (Installation.local.hasHostList
-                        ? ". A host gets it once it has joined: `daybook health` says what it waits for"
-                        : ""))
+            )
         }
         let token = text.split(whereSeparator: \.isWhitespace)
         guard token.count == 1, token[0].utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {

@@ -25,7 +25,8 @@ package struct Gateways {
             guard own == nil || !records else {
                 throw UsageError(
                     "no token: give --token-file FILE, or set DAYBOOK_TOKEN. The server's own is not "
-                        + "used to record events: `daybook token create --application NAME --out FILE` makes one"
+                        + "used to record events: `daybook token create --application NAME --out FILE` makes one. "
+                        + "`recover` needs an administrator's, such as \(ServerToken.path)"
                 )
             }
             endpoints = try Endpoint.list(orLocal: arguments.value("to"), mayAssume: own == nil)

@@ -82,7 +82,7 @@ package struct ClusterExamination {
         for node in nodes where !node.isReachable && !node.awaitsJoin { lookAtSilence(of: node) }
         for node in nodes where node.isReachable { lookAtLog(of: node) }
         lookAtLinks()
-        findings += MemberFindings(self).findings + view.enrolmentFindings
+        findings += MemberFindings(self).findings + view.setupFindings
         findings += ClientFindings(self)?.findings ?? []
         lookAtSetAsideStores()
         lookAtDamage()
@@ -150,7 +150,7 @@ package struct ClusterExamination {
     package var takesEvents: Bool { view.serves && !lacksRoom && !view.isFounding }
 
     private mutating func lookAtService() {
-        if view.serves, view.isFounding { findings.append(EnrolmentFindings.founding) }
+        if view.serves, view.isFounding { findings.append(SetupFindings.founding) }
         guard !view.serves, view.unreachedLeader == nil else { return }
         let count = "\(answeringVoters) of \(Counted.text(voters.count, "node"))"
         guard answeringVoters >= majority else {
@@ -243,7 +243,7 @@ package struct ClusterExamination {
 
     /// Whether another finding says why the node's host takes no part, so that a restart is no remedy.
     private func isKeptOut(_ node: NodeView) -> Bool {
-        (view.enrolmentFindings + view.findingsOfHosts).contains {
+        (view.setupFindings + view.findingsOfHosts).contains {
             $0.kind == .hostNotJoined && $0.subject == host(node)
         }
     }

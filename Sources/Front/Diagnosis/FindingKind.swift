@@ -18,6 +18,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case hostExcluded = "host-excluded"
     case hostNotJoined = "host-not-joined"
     case volumeReplaced = "volume-replaced"
+    case volumeTemporary = "volume-temporary"
     case httpsIncomplete = "https-incomplete"
     case settingsDiffer = "gateway-settings-differ"
     case diskWentBack = "disk-went-back"
@@ -116,7 +117,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing,
-            .revokedTokenTried, .hostExcluded, .settingsDiffer, .httpsIncomplete:
+            .revokedTokenTried, .hostExcluded, .settingsDiffer, .httpsIncomplete, .volumeTemporary:
             nil
         }
     }

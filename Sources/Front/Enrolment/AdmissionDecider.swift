@@ -89,7 +89,9 @@ package struct AdmissionDecider: Sendable {
             guard let message = replies[name]?.message, message.volume.isVacant else {
                 // Without a leader, this host's list of members may be outdated.
                 if cluster.leader == .thisHost || member != nil {
-                    problems[name] = Self.problem(name, replies[name], member, own: host.volume)
+                    problems[name] = Self.problem(
+                        name, replies[name], member, own: host.volume,
+                        leads: cluster.leader == .thisHost)
                 }
                 continue
             }
@@ -158,12 +160,16 @@ package struct AdmissionDecider: Sendable {
     /// nil for a member that is only down, which other findings cover.
     private static func problem(
         _ name: String, _ reply: EnrolmentReply?, _ member: ClusterSnapshot.Member?,
-        own: VolumeState
+        own: VolumeState, leads: Bool
     ) -> String? {
         switch reply {
         case .answered(let message) where message.volume == own:
             member != nil
                 ? nil : "\(name) has the volume of a removed member. Give it an empty one."
+        case .answered(let message) where message.volume != .store(.unknown) && !leads:
+            "\(name) has the store of another cluster, as after a restore. If `daybook status` there "
+                + "takes events, this host's volume is the outdated one. Keep a copy of it for "
+                + "`daybook recover`, and give this host an empty one."
         case .answered(let message) where message.volume != .store(.unknown):
             "\(name) has the store of another cluster. Keep a copy of that volume if you need its "
                 + "events, and give the host that should join an empty one."

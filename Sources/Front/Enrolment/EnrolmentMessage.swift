@@ -4,12 +4,14 @@ package import Records
 /// The contents of a listed host's data directory.
 package enum VolumeState: Equatable, Sendable {
     case empty
-    /// The backups show that a cluster has existed.
-    case emptyWithBackups
+    /// The backups show that a cluster has existed. `newest` is a time in RFC 3339, or empty if unknown.
+    case emptyWithBackups(newest: String)
     /// A join was interrupted before the node had a log.
     case joining
     /// A store of this cluster; `unknown` while a founding or a restore is under way.
     case store(Identifier)
+
+    var newestBackup: String { if case .emptyWithBackups(let newest) = self { newest } else { "" } }
 
     /// Whether an invitation can be installed without replacing a log.
     package var isVacant: Bool { if case .store = self { false } else { true } }
@@ -57,7 +59,7 @@ package struct EnrolmentMessage: Equatable, Sendable {
             bytes.append(littleEndian: number.high)
             bytes.append(littleEndian: number.low)
         }
-        for text in [sender, addressee, release, invitation, obstacle] {
+        for text in [sender, addressee, release, invitation, obstacle, volume.newestBackup] {
             bytes.append(counted: text)
         }
         return bytes
@@ -71,15 +73,17 @@ package struct EnrolmentMessage: Equatable, Sendable {
             numbers.append(
                 Identifier(high: try cursor.integer(bytes), low: try cursor.integer(bytes)))
         }
-        let volumes: [VolumeState] = [.empty, .emptyWithBackups, .joining, .store(numbers[0])]
-        guard Int(head[1]) < volumes.count else { throw ByteDefect(offset: 1) }
-        (message.volume, message.isFounding) = (volumes[Int(head[1])], head[2] == 1)
         (message.nonce, message.process, message.list) = (numbers[1], numbers[2], numbers[3])
         message.sender = try cursor.text(bytes)
         message.addressee = try cursor.text(bytes)
         message.release = try cursor.text(bytes)
         message.invitation = try cursor.text(bytes)
         message.obstacle = try cursor.text(bytes)
+        let volumes: [VolumeState] = [
+            .empty, .emptyWithBackups(newest: try cursor.text(bytes)), .joining, .store(numbers[0]),
+        ]
+        guard Int(head[1]) < volumes.count else { throw ByteDefect(offset: 1) }
+        (message.volume, message.isFounding) = (volumes[Int(head[1])], head[2] == 1)
         return message
     }
 }

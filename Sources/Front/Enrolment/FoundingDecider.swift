@@ -69,15 +69,20 @@ package struct FoundingDecider: Sendable {
         else {
             return facts
         }
-        return facts + ". So a cluster has existed, and no host has its store. Mount the volumes, "
-            + "or run `daybook restore` on one host. To start without events, delete all volumes "
-            + "and backups"
+        let newest = zip(messages.map(\.sender) + [host.name], volumes.map(\.newestBackup))
+            .filter { !$1.isEmpty }.max { $0.1 < $1.1 }
+        let restore = newest.map {
+            ", or run `daybook restore` on \($0.0), which has the newest backup"
+        }
+        return facts + ". So a cluster has existed, and no host has its store. Mount the volumes"
+            + "\(restore ?? ""). To start without events, delete all volumes and backups"
     }
 
     private static func describe(_ volume: VolumeState) -> String? {
         switch volume {
         case .empty: nil
-        case .emptyWithBackups: "is empty, with backups"
+        case .emptyWithBackups(let newest):
+            "is empty, with backups" + (newest.isEmpty ? "" : " until \(newest.prefix(19))Z")
         case .joining: "has not finished joining"
         case .store: "has a store"
         }

@@ -12,7 +12,7 @@ package struct BackupMarker: Equatable, Sendable {
 
     package let clusterID: Identifier
     /// RFC 3339.
-    let createdAt: String
+    package let createdAt: String
     /// The last entry that is in it.
     package let lastIndex: UInt64
     /// Its events are those below this sequence.

@@ -8,12 +8,12 @@ package struct ControlGroupLimits: Sendable {
 
     /// cgroup v1 writes "no limit" as a number near 2^63.
     private static let unlimitedBytes = 1 << 62
-    /// Longest file that is read. A host with many containers has a long list of mounts.
+    /// Longest file that is read.
     private static let fileBytes = 16 * 1_024 * 1_024
 
     /// Reads the limits as they are now.
     package init() {
-        let mounts = Self.lines("/proc/self/mountinfo").compactMap(Mount.init)
+        let mounts = MountEntry.all
         for line in Self.lines("/proc/self/cgroup") {
             // hierarchy:controllers:path, without controllers in v2 (cgroups(7)).
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
@@ -69,43 +69,18 @@ package struct ControlGroupLimits: Sendable {
     }
 }
 
-/// A mounted hierarchy of control groups: a line of /proc/self/mountinfo (proc(5)).
-private struct Mount {
-    /// The path of the group that is mounted, in parts. A container sees only its own subtree.
-    let root: [Substring]
-    let point: String
-    /// With the controllers of a v1 hierarchy; nil for v2.
-    let options: [Substring]?
-
-    init?(_ line: Substring) {
-        let fields = line.split(separator: " ", omittingEmptySubsequences: false)
-        guard let dash = fields.dropFirst(6).firstIndex(of: "-"), dash + 3 < fields.count,
-            fields[dash + 1] == "cgroup" || fields[dash + 1] == "cgroup2"
-        else { return nil }
-        root = Self.unescaped(fields[3]).split(separator: "/")
-        point = Self.unescaped(fields[4])
-        options = fields[dash + 1] == "cgroup" ? fields[dash + 3].split(separator: ",") : nil
-    }
-
-    func serves(_ controllers: [Substring]) -> Bool {
-        guard let first = controllers.first else { return options == nil }
-        return options?.contains(first) ?? false
+// A mounted hierarchy of control groups. Its root is the mounted group: a container sees only its own subtree.
+extension MountEntry {
+    fileprivate func serves(_ controllers: [Substring]) -> Bool {
+        guard let first = controllers.first else { return type == "cgroup2" }
+        return type == "cgroup" && options.contains(first)
     }
 
     /// The directories of `group` and of its visible ancestors; none if it lies outside this mount.
-    func directories(upFrom group: Substring) -> [String] {
+    fileprivate func directories(upFrom group: Substring) -> [String] {
         let parts = group.split(separator: "/")
         let below = parts.dropFirst(root.count)
         guard parts.starts(with: root), !below.contains("..") else { return [] }
         return (0...below.count).map { point + "/" + below.prefix($0).joined(separator: "/") }
-    }
-
-    /// The kernel writes space, tab, newline and backslash as a backslash and three octal digits.
-    private static func unescaped(_ field: Substring) -> String {
-        let pieces = field.split(separator: "\\", omittingEmptySubsequences: false)
-        return pieces.dropFirst().reduce(String(pieces[0])) { text, piece in
-            guard let code = UInt8(piece.prefix(3), radix: 8) else { return text + "\\" + piece }
-            return text + String(Unicode.Scalar(code)) + piece.dropFirst(3)
-        }
     }
 }

@@ -40,26 +40,29 @@ struct HostAdmission: Sendable {
         }
     }
 
-    /// `inspect` returns the status of the cluster. `httpsFindings` is asked after each round.
-    func start(
-        inspect: @escaping @Sendable () -> ClusterView?,
-        httpsFindings: @escaping @Sendable () -> [Finding]
-    ) throws(SystemError) {
+    /// `inspect` returns the status of the cluster.
+    func start(inspect: @escaping @Sendable () -> ClusterView?) throws(SystemError) {
         _ = try Thread.start(name: "admission") { [self] in
             var (admission, client) = (self, list.makeClient())
             while true {
+                let earlier = admission.decider.problems
                 let isSettled = inspect().map { admission.runRound($0, client) } ?? false
-                let findings = admission.findings + httpsFindings()
-                status.withLock { $0.findings = findings }
+                admission.report(lastingSince: earlier)
                 Thread.sleep(milliseconds: isSettled ? 5_000 : 1_000)
             }
         }
     }
 
-    private var findings: [Finding] {
+    /// A problem counts from its second round, because a host that restarts can cause one for a moment.
+    private func report(lastingSince earlier: [String: String]) {
         let since = Timestamp.now.advanced(byMicroseconds: -Self.replacementMicroseconds)
-        return decider.problems.sorted(by: <).map { EnrolmentFindings.notJoined($0, reason: $1) }
-            + (replacement.flatMap { $0.at > since ? [$0.finding] : nil } ?? [])
+        let problems = decider.problems.filter { earlier[$0.key] != nil }.sorted(by: <)
+            .map { SetupFindings.notJoined($0, reason: $1) }
+        let findings = problems + (replacement.flatMap { $0.at > since ? [$0.finding] : nil } ?? [])
+        let known = status.withLock { exchange(&$0.findings, with: findings) }
+        for problem in problems where !known.contains(problem) {
+            log.write(.info, "a listed host takes no part", [("why", problem.meaning)])
+        }
     }
 
     /// Returns true if every listed host has a store of this cluster.
@@ -71,7 +74,7 @@ struct HostAdmission: Sendable {
             return unreadiness == nil
         }
         let (snapshot, replies) = (snapshot(of: view), client.askOthers(as: host))
-        let (now, known) = (Timestamp.now, decider.problems)
+        let now = Timestamp.now
         let removal = Result { decider.needsLastRemoval ? try readLastRemoval(now: now) : nil }
         let guests = decider.decide(
             host, snapshot, replies: replies, lastRemoval: try? removal.get(), now: now)
@@ -81,9 +84,6 @@ struct HostAdmission: Sendable {
                 if guest.lostNode != nil { _ = try removal.get() }
                 try invite(guest, view)
             } catch { decider.note(guest, obstacle: "\(list.own) cannot invite it: \(error)") }
-        }
-        for (name, problem) in decider.problems where known[name] != problem {
-            log.write(.info, "a listed host takes no part", [("why", problem)])
         }
         if isRestored, decider.isContested {
             unreadiness = "this host was restored, and another one still has the old store"
@@ -154,7 +154,7 @@ struct HostAdmission: Sendable {
             pin: pin, nodePort: nodePort, key: JoinArchive.invitationKey(in: root))
         if let lost = guest.lostNode {
             try client.post("members/remove", node: lost)
-            replacement = (EnrolmentFindings.replaced(guest.name, node: lost.value), .now)
+            replacement = (SetupFindings.replaced(guest.name, node: lost.value), .now)
             log.write(
                 .warning, "removed a member whose volume is empty",
                 [("host", guest.name), ("node", "\(lost)")])

@@ -59,7 +59,7 @@ struct VacantVolume {
             guard !has(StoredFile.newGenesisName) else { return nil }
             guard let backups else { return .empty }
             if case .new = try StoreLayout(backups) { return .empty }
-            return .emptyWithBackups
+            return .emptyWithBackups(newest: NightlyBackup.newest(in: backups)?.createdAt ?? "")
         }
     }
 

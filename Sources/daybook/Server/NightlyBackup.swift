@@ -38,7 +38,8 @@ struct NightlyBackup: Sendable {
         throws(SystemError)
     {
         _ = try Thread.start(name: "backup") {
-            var lastNight = lastBackup(of: cluster).map(night)
+            let last = Self.newest(in: directory)
+            var lastNight = last?.clusterID == cluster ? last?.createdSeconds.map(night) : nil
             while true {
                 Thread.sleep(milliseconds: 1_000)
                 let tonight = night(Int(Clock.wallMicroseconds() / 1_000_000))
@@ -56,20 +57,16 @@ struct NightlyBackup: Sendable {
         (second + Clock.secondsAheadOfUTC(at: Int64(second) * 1_000_000) - startSecond) / 86_400
     }
 
-    private func lastBackup(of cluster: Identifier) -> Int? {
-        guard
-            let marker = (try? StoreDirectory(directory)).flatMap({ BackupMarker(in: $0.disk.path) }
-            )
-        else { return nil }
-        return marker.clusterID == cluster ? marker.createdSeconds : nil
+    static func newest(in directory: String) -> BackupMarker? {
+        (try? StoreDirectory(directory)).flatMap { BackupMarker(in: $0.disk.path) }
     }
 
     /// The command prints its own result, and records it in the log.
     private func run() {
-        let words = [
-            "backup", "--token-file", HostToken(root: root).path, "--metrics",
-            "\(root)/backup.prom", "--", directory,
-        ]
+        // The metrics reveal a disk that is not mounted. In a container, `SetupCheck` does.
+        let metrics = Installation.local.isContainer ? [] : ["--metrics", "\(root)/backup.prom"]
+        let words =
+            ["backup", "--token-file", HostToken(root: root).path] + metrics + ["--", directory]
         do throws(SystemError) {
             var backup = try BoundProcess(words, output: nil, variables: variables)
             _ = backup.succeeds()

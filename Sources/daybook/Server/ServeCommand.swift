@@ -93,34 +93,13 @@ struct ServeCommand {
                 }
                 try renewal.start(reload: reload)
                 if let log = gateway.accessLog { signals.onHangUp { log.reopen() } }
-                try startHostWork(of: gateway.clusterID, inspect: server.inspector)
+                try backup?.start(cluster: gateway.clusterID, inspect: server.inspector)
+                try admission?.start(inspect: server.inspector)
                 greeting.print(url: url)
             }
         }
         // The handler of SIGHUP keeps the server published.
         withExtendedLifetime(signals) {}
-    }
-
-    private func startHostWork(
-        of cluster: Identifier, inspect: @escaping @Sendable () -> ClusterView?
-    ) throws {
-        try backup?.start(cluster: cluster, inspect: inspect)
-        let plain = plainClients == .all ? [EnrolmentFindings.plainHTTP(on: flags.names[0])] : []
-        guard let admission else {
-            for finding in plain {
-                ServerLog.announce("daybook: warning: \(finding.problem) \(finding.meaning)\n")
-            }
-            return
-        }
-        try admission.start(inspect: inspect) { [renewal, certificates, own = flags.names[0]] in
-            let refused = renewal.state.withLock { $0.refusedNames }
-            guard !refused.isEmpty else { return plain }
-            return plain
-                + [
-                    EnrolmentFindings.refusedNames(
-                        refused, on: own, directory: certificates.directory)
-                ]
-        }
     }
 
     private func gateway() throws -> GatewayConfiguration {
@@ -169,6 +148,10 @@ struct ServeCommand {
         host.setup.sharedSettings =
             JoinArchive.sharedSettings(arguments) + (flags.hostList?.sharedSettings ?? [])
         host.enrolment = admission?.status
+        let check = SetupCheck(
+            flags, data: directory, backups: arguments.value(NightlyBackup.flag.name),
+            takesPlainHTTP: plainClients == .all, renewal: renewal.state)
+        host.setupFindings = { check.findings(in: $0) }
         host.setup.certificateFile = externalWeb?.certificate ?? ""
         host.setup.keyFile = externalWeb?.key ?? ""
         host.reportKey = certificates.reportKey

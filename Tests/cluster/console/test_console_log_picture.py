@@ -59,3 +59,17 @@ def test_lists_that_cannot_be_read_are_not_called_empty(visit):
         expect(page.locator("#readers")).to_contain_text("There is no sink and no subscription")
         page.get_by_text("Add or replace a host").click()
         expect(page.locator("#invite-command")).to_contain_text("daybook host invite db2")
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_a_container_gets_steps_for_containers(visit, count):
+    status = visit.server.status()
+    status["installation"]["container"] = True
+    status["nodes"] = [status["nodes"][0] | {"id": number + 1} for number in range(count)]
+    with visit.page(visit.server.admin_token, "#/settings") as page:
+        page.route("**/v1/cluster", lambda route: route.fulfill(json=status))
+        page.goto(visit.address("#/cluster"))
+        page.get_by_text("Add or replace a host").click()
+        expect(page.locator("#hosts")).to_contain_text("Add two names to DAYBOOK_CLUSTER_HOSTS")
+        expect(page.locator("#hosts")).not_to_contain_text("host invite")
+        visit.look_twice(page, f"container-hosts-{count}")

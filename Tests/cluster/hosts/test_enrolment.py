@@ -116,6 +116,7 @@ def test_one_lost_volume_a_day_is_replaced(hosts):
     hosts.kill(1)
     hosts.start(1, DAYBOOK_DATA=str(old))
     until(lambda: "serves no clients" in hosts.processes[1].said(), SECONDS, "the old volume is excluded")
+    assert "{" not in hosts.run(1, "health", code=3).output
     hosts.post(2)
     hosts.assert_has_all_events(3)
 
@@ -145,12 +146,15 @@ def test_two_lost_volumes_wait_for_a_restore(hosts):
         "--members",
         f"1={name(3)}:{hosts.port + 1}",
     )
-    hosts.start(2, DAYBOOK_DATA=str(old))
+    shutil.rmtree(hosts.data(2))
+    old.rename(hosts.data(2))
+    hosts.start(2)
     until(lambda: hosts.ask(2, "GET", "/health/live")[0] == 200, SECONDS, "the old store runs")
     hosts.start(3)
     hosts.until_unready(3, "another one still has the old store")
     hosts.until_finding(3, "host-not-joined", "the store of another cluster")
-    hosts.kill(2)
+    hosts.until_finding(2, "host-not-joined", "volume is the outdated one")
+    hosts.lose_volume(2)
     hosts.start(2)
     hosts.until_members(1, 2, 3)
     hosts.assert_has_all_events(1)
@@ -176,7 +180,7 @@ def test_backups_run_every_night_and_prevent_a_second_founding(hosts, scratch):
         hosts.lose_volume(host)
     shutil.rmtree(hosts.backups(1))
     hosts.start(1, 2, 3, backs_up=True, **clock.environment)
-    hosts.until_unready(1, "run `daybook restore` on one host")
+    hosts.until_unready(1, ", which has the newest backup")
     # The waiting host notices the store, so it need not be stopped.
     words = ("restore", hosts.backups(2), "--data", hosts.data(2), "--replace", "--keep-tokens")
     daybook(*words, environment=clock.environment)
@@ -269,6 +273,17 @@ def test_a_restore_onto_a_new_volume_takes_no_plain_http(hosts):
     hosts.start(2, DAYBOOK_DEFAULT_INSECURE_PLAIN_HTTP="true")
     hosts.until_finding(2, "host-not-joined")
     assert "https-incomplete" not in json.dumps(hosts.status(2))
+
+
+def test_the_waiting_hosts_name_the_one_with_the_newest_backup(hosts):
+    hosts.start(1, DAYBOOK_CLUSTER_HOSTS=None)
+    until(lambda: hosts.status(1).get("serves"), SECONDS, "the single server runs")
+    for host in (1, 3, 2):
+        hosts.run(1, "backup", hosts.backups(host), "--keep", "14")
+    hosts.lose_volume(1)
+    hosts.start(1, 2, 3, backs_up=True)
+    for host in (1, 2, 3):
+        hosts.until_unready(host, f"`daybook restore` on {name(2)}, which has the newest backup")
 
 
 def test_a_backup_without_a_token_fails_aloud(hosts):

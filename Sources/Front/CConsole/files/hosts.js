@@ -80,9 +80,8 @@ function invitationSteps(count) {
  * @param {number} count of the present hosts
  */
 function listSteps(count) {
-  const names = Array.from({ length: count + 1 + count % 2 }, (_, index) => `db${index + 1}`);
-  return [make("p", null, withCode(`Give every host the longer list and the same \`DAYBOOK_CLUSTER_SECRET\`, and restart one at a time. Then start the new ones on empty volumes. An odd number is safest:`)),
-    commandBlock(`DAYBOOK_CLUSTER_HOSTS=${names.join(",")}`, "Setting that lists the hosts", "list-setting"),
+  return [make("p", null, withCode(`Add ${count % 2 ? "two names" : "one name"} to \`DAYBOOK_CLUSTER_HOSTS\`, because an odd number is safest. Restart one host at a time with that list, and then start the new hosts on empty volumes.`)),
+    make("p", null, withCode("The list names all hosts, such as `db1,db2,db3`. All need the same list, and the same `DAYBOOK_CLUSTER_SECRET`.")),
     ...count === 1 ? [] : [make("p", null, withCode("To replace a host, start it on an empty volume. It joins by itself, unless a member was removed in the last 24 hours: then run `daybook member delete` for it."))]];
 }
 

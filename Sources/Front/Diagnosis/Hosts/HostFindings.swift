@@ -8,7 +8,7 @@ extension ClusterExamination {
             forbiddenTargets(at: gateway), unreadableTargets(at: gateway),
             missingHeartbeat(at: gateway), unusableMail(at: gateway),
             unreadableClientSecret(at: gateway), failingSignIn(at: gateway),
-            revokedTokensTried(at: gateway), refusedEvents(at: gateway), view.enrolmentFindings,
+            revokedTokensTried(at: gateway), refusedEvents(at: gateway), view.setupFindings,
         ]
         return Array(groups.joined())
     }

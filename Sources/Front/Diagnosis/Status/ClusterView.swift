@@ -35,7 +35,7 @@ package struct ClusterView: StatusObject {
     package var exclusion: HostExclusion?
     /// Whether the hosts of `--cluster-hosts` refuse events until three of them vote.
     package var isFounding: Bool = false
-    package var enrolmentFindings: [Finding] = []
+    package var setupFindings: [Finding] = []
     package var clients: ClientsView?
     /// The problems that the other hosts find in their own gateways.
     package var findingsOfHosts: [Finding] = []
@@ -102,7 +102,7 @@ package struct ClusterView: StatusObject {
         coder.optional("installation", &reportedInstallation)
         coder.optional("host_excluded", &exclusion)
         coder.member("founding", &isFounding, unless: false)
-        coder.member("enrolment_findings", &enrolmentFindings, unless: [])
+        coder.member("setup_findings", &setupFindings, unless: [])
         coder.optional("clients", &clients)
         coder.member("findings_of_hosts", &findingsOfHosts, unless: [])
         coder.member("open_problems", &openProblems, unless: [])

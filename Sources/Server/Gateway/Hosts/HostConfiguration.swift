@@ -15,6 +15,8 @@ package struct HostConfiguration: Sendable {
     package var reportKey: @Sendable () -> SecretKey? = { nil }
     /// Set with `--cluster-hosts`.
     package var enrolment: Locked<EnrolmentStatus>?
+    /// Returns the problems of this host's set-up, for a status that has the members.
+    package var setupFindings: @Sendable (ClusterView) -> [Finding] = { _ in [] }
     /// Is told the address at which the gateway listens from now on.
     package var onListen: @Sendable (String) -> Void = { _ in }
 

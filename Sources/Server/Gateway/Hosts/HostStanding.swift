@@ -174,7 +174,8 @@ final class HostStanding {
     func complete(_ view: inout ClusterView, showsAddresses: Bool) {
         view.isFounding = isFounding
         if showsAddresses {
-            view.enrolmentFindings = host.enrolment?.withLock { $0.findings } ?? []
+            view.setupFindings =
+                (host.enrolment?.withLock { $0.findings } ?? []) + host.setupFindings(view)
         }
         let lacksPort = !host.isMember && !view.serves && view.voters.count > 1
         view.exclusion = lacksPort ? .noNodePort : exclusion

@@ -1,7 +1,7 @@
 import Bytes
 
-/// The findings that a host of `--cluster-hosts` puts into `ClusterView.enrolmentFindings`.
-package enum EnrolmentFindings {
+/// The findings that a host of `daybook serve` puts into `ClusterView.setupFindings`.
+package enum SetupFindings {
     static let founding: Finding = .init(
         .leaderNotServing, subject: "founding",
         problem: "No events are accepted: \(ClusterView.foundingPhrase).",
@@ -24,8 +24,23 @@ package enum EnrolmentFindings {
             meaning:
                 "No event is lost, and the host copies the log from the others. If you did not "
                 + "empty the volume, check its mount. For 24 hours, another empty volume waits for "
-                + "`daybook member delete`. This finding ends after an hour.",
+                + "`daybook member delete`. The old volume's token works until `daybook token delete`. "
+                + "This finding ends after an hour.",
             command: "")
+    }
+
+    /// `contents` is "events" or "backups", and `kind` a `MountEntry.temporaryKind`.
+    package static func temporary(
+        _ contents: String, in path: String, kind: String, on host: String
+    )
+        -> Finding
+    {
+        Finding(
+            .volumeTemporary, subject: "\(contents) of \(host)",
+            problem:
+                "The \(contents) of \(host) are on \(kind), and can be lost with the container.",
+            meaning: "Mount a lasting volume at exactly \(path). To keep the present files, copy "
+                + "them into that volume before you remove the container.", command: "")
     }
 
     package static func plainHTTP(on host: String) -> Finding {
