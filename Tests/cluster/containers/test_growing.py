@@ -53,7 +53,8 @@ class TestThreeHosts:
         client = f'docker run --rm --network daybook_default -v "$PWD/ca.pem:/ca.pem" -e DAYBOOK_TOKEN=$(cat token) {IMAGE}'
         compose.run(f"{client} replay --newest 1 --to https://daybook:7400 --ca /ca.pem")
         assert (
-            "HTTPS" in compose.run(f"{client} replay --newest 1 --to http://daybook:7400", code=None).stderr
+            "HTTPS"
+            in compose.run(f"{client} replay --newest 1 --to http://daybook:7400 --wait 5", code=None).stderr
         )
 
     def test_a_new_image_is_rolled_out_while_clients_post(self, compose):

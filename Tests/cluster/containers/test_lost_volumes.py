@@ -1,5 +1,7 @@
 """Each row of the guide's "Lost volumes" under Docker Compose, with the guide's commands."""
 
+import re
+
 import pytest
 from support.containers import block, curl, eventually
 from support.guides import replaced
@@ -21,6 +23,15 @@ def assert_waiting(compose, *hosts):
     for host in hosts:
         compose.until_logged(host, "wait")
         assert not compose.is_healthy(host) and not has_store(compose, host)
+
+
+@pytest.mark.parametrize("path", ["/var/lib/daybook", "/var/backups/daybook"])
+def test_a_mistyped_mount_is_a_finding(compose, path):
+    file = compose.folder / "compose.yaml"
+    file.write_text(replaced(file.read_text(), {f':{path}"': f':{path}s"'}))
+    compose.run(block("> .env"))
+    compose.until_finding("db1", "volume-temporary")
+    assert path in compose.daybook("db1", "doctor", code=None).stdout
 
 
 class TestOneAfterAnother:
@@ -97,13 +108,22 @@ class TestAll:
     def test_hosts_with_backups_wait(self, compose):
         compose.start()
         compose.until_backed_up()
-        compose.daybook("db1", "backup /var/backups/daybook --keep 14")
+        compose.post()
+        compose.daybook("db2", "backup /var/backups/daybook --keep 14")
         compose.empty(*compose.names)
         compose.until_logged("db1", "restore")
         assert_waiting(compose, *compose.names)
 
     def test_a_backup_brings_back_events_and_tokens(self, compose):
-        compose.run(replaced(block("--members"), {"restore /var/lib/": "restore /var/backups/"}))
+        def advice():
+            return re.search(
+                r"`daybook restore` on (db\d)", compose.daybook("db1", "health", code=None).output
+            )
+
+        assert eventually(advice, "health names the host with the newest backup")[1] == "db2"
+        compose.run(
+            replaced(block("--members"), {"restore /var/lib/": "restore /var/backups/", "db1": "db2"})
+        )
         compose.until_whole()
         compose.run(block("curl").splitlines()[0])
         compose.post()

@@ -97,11 +97,11 @@ class Hosts:
 
         return eventually(whole, "all hosts are healthy voters")
 
-    def until_finding(self, host: str, name: str) -> None:
-        def findings():
-            return [row["finding"] for row in self.status(host).get("findings", [])]
+    def findings(self, host: str) -> list[str]:
+        return [row["finding"] for row in self.status(host).get("findings", [])]
 
-        eventually(lambda: name in findings(), f"{host} has the finding {name}")
+    def until_finding(self, host: str, name: str) -> None:
+        eventually(lambda: name in self.findings(host), f"{host} has the finding {name}")
 
     def until_backed_up(self) -> None:
         for host in self.names:
@@ -114,6 +114,7 @@ class Hosts:
                 eventually(partial(self.succeeds, host, "doctor"), f"doctor finds nothing on {host}")
             except AssertionError:
                 self.daybook(host, "doctor")
+            assert "volume-temporary" not in self.findings(host)
 
     def until_logged(self, host: str, words: str) -> None:
         eventually(lambda: words in self.log(host), f"the log of {host} has {words!r}")
