@@ -7,8 +7,8 @@ package import Records
 // - it goes only to an address that the running service has published
 // - it is read as the service's user, so that user's links lead root nowhere
 
-/// The administrator's token of this host's packaged service or container, for the commands of root and
-/// of the token's owner.
+/// The administrator's token of this host's packaged service or container, for the commands of root,
+/// and in a container also of the token's owner.
 package enum ServerToken {
     package static let user: String = "daybook"
     package static let fileName: String = "admin-token"
@@ -18,7 +18,9 @@ package enum ServerToken {
     private static let stored: String? =
         SystemUser.isRoot
         ? try? SystemUser(user)?.impersonate { try? read(path)?.text }
-        : (try? SmallFile.owner(of: path)) == SystemUser.effectiveID ? try? read(path)?.text : nil
+        : Installation.local.isContainer
+            && (try? SmallFile.owner(of: path)) == SystemUser.effectiveID
+            ? try? read(path)?.text : nil
 
     /// nil if the token does not apply to a command with these arguments, or is missing.
     static func text(for arguments: Arguments) -> String? {
