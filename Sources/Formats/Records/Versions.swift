@@ -1,6 +1,6 @@
 // The one place with the versions by which releases tell each other apart, and what each brought
 // (docs/reference/versions.md). The next change of a frame or a rule is a case more here, and a
-// comparison with it where the frame is written and read, or the entry applied (docs/CONTRIBUTING.md).
+// named property that is asked where the frame is written or the entry applied (docs/CONTRIBUTING.md).
 // Tests walk all cases.
 
 /// What processes say to each other. A connection speaks the highest version that both ends know, so a
@@ -68,6 +68,10 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         case .v7: .v9
         }
     }
+
+    package var boundsErasureRounds: Bool { self >= .v4 }
+    package var takesStepsBetweenRounds: Bool { self >= .v5 }
+    package var shortensDigests: Bool { self >= .v6 }
 
     package static func < (left: LogRules, right: LogRules) -> Bool {
         left.rawValue < right.rawValue

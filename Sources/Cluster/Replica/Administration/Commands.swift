@@ -47,7 +47,7 @@ extension Administration {
         _ progress: ErasureProgress, of request: inout Request, _ log: inout ReplicatedLog,
         _ turn: inout Turn
     ) -> Answer? {
-        if progress.lastEntry != nil { compactions.continueBatch(now: turn.now) }
+        if progress.lastEntry != nil { compactions.erasures.continueBatch(now: turn.now) }
         guard progress.lastEntry ?? .zero <= log.ledger.applied else { return nil }
         if progress.isProposed {
             // A majority must confirm that this node still leads, as for other refusals.
@@ -59,7 +59,7 @@ extension Administration {
             return .command(next.lastEntry == nil ? .none : .unknown)
         }
         if progress.lastEntry == nil, next.lastEntry != nil {
-            compactions.beginBatch(log, now: turn.now)
+            compactions.erasures.beginBatch(log, now: turn.now)
         }
         request.stage = .erasing(next)
         return nil

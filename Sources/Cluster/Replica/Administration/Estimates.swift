@@ -118,7 +118,7 @@ extension Administration {
         _ report: CompactionTaskReport, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> Bool {
         if case .lookedForUsers(let place, let version, let describesOthers) = report {
-            compactions.looked(at: place, version, describesOthers: describesOthers)
+            compactions.erasures.looked(at: place, version, describesOthers: describesOthers)
             return false
         }
         guard givenUpPlans == 0 else {

@@ -186,8 +186,8 @@ extension Administration {
         }
         guard
             changed.voters == log.voters
-                || compactions.keepsOutputs(
-                    changed.voters, changing: change.node, log, now: now)
+                || LostOutputs.keepsOutputs(
+                    changed.voters, changing: change.node, compactions.reports, log, now: now)
         else {
             return .refuse(
                 .lagging,

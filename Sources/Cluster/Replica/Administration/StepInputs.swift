@@ -72,3 +72,65 @@ struct StepInputs {
         }
     }
 }
+
+extension StepInputs {
+    /// The inputs of the run's next step.
+    init?(next run: CompactionRun, _ log: ReplicatedLog, now: Instant) {
+        self.init(
+            of: run, limit: log.stepLimit(now: now), mergedByteLimit: log.settings.segmentBytes,
+            releasedHolds: log.ledger.retention.releasedHoldEntries,
+            lost: run.policy == .dropDamaged ? [] : log.lost, log.catalogue.archive)
+    }
+
+    fileprivate static func outputGeneration(of segments: [SegmentDescriptor]) -> UInt32 {
+        segments.reduce(0) { max($0, $1.generation) } + 1
+    }
+}
+
+// The payloads of COMPACT entries, for each kind of work.
+extension Records.Compaction {
+    /// nil while the archive lacks the step's inputs.
+    init?(next run: CompactionRun, _ log: ReplicatedLog, now: Instant) {
+        guard let inputs = StepInputs(next: run, log, now: now) else { return nil }
+        let rules = log.ledger.rules.version
+        let expiry = ExpiryStep(
+            applications: run.applications, anchors: ExpiryAnchors.sizes(log),
+            mergedByteLimit: UInt32(clamping: log.settings.segmentBytes))
+        self.init(
+            inputs: inputs.segments.map(\.digest), cut: run.cut, policy: run.policy.rawValue,
+            policyVersion: log.ledger.retention.version, timeBound: run.timeBound,
+            generation: StepInputs.outputGeneration(of: inputs.segments),
+            sparesErasures: rules.takesStepsBetweenRounds, sealCount: inputs.sealCount,
+            expiry: expiry, shortensDigests: rules.shortensDigests)
+    }
+
+    /// nil while the archive lacks the step's inputs.
+    init?(next baseline: PendingBaseline, _ log: ReplicatedLog) {
+        guard
+            let inputs = StepInputs(
+                after: baseline.doneCount, of: baseline.segmentCount,
+                limit: log.settings.compactionSegments, log.catalogue.archive),
+            let last = inputs.segments.last
+        else { return nil }
+        self.init(
+            inputs: inputs.segments.map(\.digest), cut: last.nextSequence,
+            policy: Self.baselinePolicy, policyVersion: log.ledger.retention.version,
+            timeBound: Timestamp(microseconds: .max),
+            generation: StepInputs.outputGeneration(of: inputs.segments),
+            sealCount: inputs.sealCount, shortensDigests: log.ledger.rules.version.shortensDigests)
+    }
+
+    init(
+        erasing inputs: [SegmentDescriptor], before bound: LogIndex, isPartial: Bool,
+        _ log: ReplicatedLog
+    ) {
+        let rules = log.ledger.rules.version
+        self.init(
+            inputs: inputs.map(\.digest), cut: log.ledger.retention.sealedSequence,
+            policy: CompactionPolicy.erasures.rawValue, policyVersion: log.ledger.retention.version,
+            timeBound: Timestamp(microseconds: .max),
+            generation: StepInputs.outputGeneration(of: inputs),
+            erasureBound: rules.boundsErasureRounds ? bound : nil, isPartial: isPartial,
+            shortensDigests: rules.shortensDigests)
+    }
+}

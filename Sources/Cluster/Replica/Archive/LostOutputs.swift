@@ -55,6 +55,28 @@ struct LostOutputs {
         }
         return newest
     }
+
+    /// Whether `member` may become a voter, or go, with `voters` then. Files that a compaction replaced
+    /// are gone when a majority has its outputs; were that majority replaced by others without them, nobody
+    /// could be asked for them any more, and the compaction would have to be undone.
+    static func keepsOutputs(
+        _ voters: [NodeID], changing member: NodeID, _ reports: [NodeID: CompactionReport],
+        _ log: ReplicatedLog, now: Instant
+    ) -> Bool {
+        let done = log.ledger.retention.compactedThrough
+        /// Whether the member's archive shows all compactions that are done, as far as it has said.
+        func hasOutputs(_ member: NodeID) -> Bool {
+            guard member != log.identity.nodeID, done > .zero else { return log.hasCompacted }
+            guard let report = reports[member] else { return false }
+            // It takes part in the next one when it has the last one's outputs.
+            return report.compaction > done
+                || report == CompactionReport(compaction: done, stage: .swapped)
+        }
+        let isAdded = voters.contains(member)
+        // An unreachable member cannot supply the files.
+        let has = hasOutputs(member) && (isAdded || log.consensus.isReachable(member, now: now))
+        return has == isAdded || voters.count(where: hasOutputs) > voters.count / 2
+    }
 }
 
 /// An applied entry that undid the compactions after `kept`.
