@@ -37,7 +37,7 @@ struct PolicySavings {
             rows.append((policy, sum))
             let sentences = CompactionAdvice(for: try CompactCommand.parse(policy: policy), status)
             let known = advice
-            advice += EffectText.advice(sum.effect, sentences).filter { !known.contains($0) }
+            advice += EffectText.advice(sum.freed, sentences).filter { !known.contains($0) }
             if let note = sum.backupNote(status) { advice.append("\(policy): \(note)") }
         }
         // The dry runs may have been the first to find the damage.

@@ -14,7 +14,11 @@ package enum ReplayCommand {
             words: ["replay"], summary: "print events in log order, one JSON object per line",
             details: "If the connection is lost, it reconnects and continues after the last row.",
             flags: Flag.connection + Flag.selection + [
-                .value("from", "SEQ", "begin at this sequence"),
+                .start("begin at"),
+                .value(
+                    "subscription", "NAME",
+                    "print what this subscription has not read, and acknowledge it"
+                ).withoutVariable,
                 .value(
                     "log", "NAME",
                     "fail unless the gateway serves this log (see the header Daybook-Log)"),
@@ -44,6 +48,8 @@ package enum ReplayCommand {
             ],
             examples: [
                 "daybook replay --from 1000 --until 2000 > part.ndjson",
+                "daybook replay --from yesterday",
+                "daybook replay --subscription warehouse --follow",
                 "daybook replay --unique-id nightly-import-17",
                 "daybook replay --fields posted,outcome",
                 "daybook replay --follow --newest 20",
@@ -55,7 +61,9 @@ package enum ReplayCommand {
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        let query = try ReplayQuery(arguments)
+        let subscription = arguments.value("subscription")
+        if subscription != nil { try SubscriptionReplay.validate(arguments) }
+        let query = try ReplayQuery(arguments, takesTime: true)
         arguments.warnOfEmptyPeriod()
         let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let log: LogName? = try arguments.value("log").map { text throws(UsageError) in
@@ -71,10 +79,19 @@ package enum ReplayCommand {
             try arguments.value("out").map { path throws(SystemError) in
                 try OutputFile(creating: path)
             } ?? OutputFile()
+        if let subscription {
+            var replay = try SubscriptionReplay(subscription, client, to: output, arguments)
+            try replay.carryOut()
+            return .done
+        }
         var run = ReplayRun(
             client: client, query: query, output: output,
             patience: Patience(seconds: wait))
         try run.carryOut()
+        if let time = query.fromTime, !run.hasRows {
+            Warnings.print(
+                "note: no revision that is selected was recorded since \(Printable.text(time))")
+        }
         return .done
     }
 }
@@ -123,6 +140,8 @@ struct ReplayQuery: Sendable {
     var countFrom: UInt64?
     /// The next sequence to request; nil for the start of the log.
     var from: UInt64?
+    /// The time from which a replay is requested while `from` is not known.
+    var fromTime: String?
     var until: UInt64?
     /// The number of most recent matches to start with; nil once a row has arrived.
     var newest: UInt64?
@@ -141,8 +160,12 @@ struct ReplayQuery: Sendable {
 
     init() {}
 
-    init(_ arguments: Arguments) throws(UsageError) {
-        from = try arguments.number("from", in: 0...(.max - 1))
+    init(_ arguments: Arguments, takesTime: Bool = false) throws(UsageError) {
+        if takesTime, let start = try arguments.start(limit: .max - 1), UInt64(start) == nil {
+            fromTime = start
+        } else {
+            from = try arguments.number("from", in: 0...(.max - 1))
+        }
         until = try arguments.number("until", in: 0...(.max - 1))
         newest = try arguments.number("newest", in: 0...UInt64(UInt32.max))
         uniqueID = arguments.value("unique-id")
@@ -210,7 +233,9 @@ struct ReplayQuery: Sendable {
         if let revisions { parts.append("revisions=\(revisions)") }
         if includesRemoved { parts.append("include_removed=true") }
         if let countFrom { parts.append("count_from=\(countFrom)") }
-        if let from { parts.append("from=\(from)") }
+        if let from = from.map(String.init) ?? fromTime {
+            parts.append("from=\(PercentEncoding.encode(from))")
+        }
         if let until { parts.append("until=\(until)") }
         if let newest { parts.append("newest=\(newest)") }
         if let uniqueID { parts.append("unique_id=\(PercentEncoding.encode(uniqueID))") }
@@ -298,6 +323,8 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
             }
             try keepQueryTime(of: head)
+            // After a reconnect, a relative time would mean a later sequence.
+            query.from = query.from ?? head.value("daybook-from").flatMap { UInt64($0) }
             if query.wantsRemovals { try confirmRemovals(head) }
             hasBegun = true
             if head.value("daybook-closing-row") != nil { hasClosingRow = true }

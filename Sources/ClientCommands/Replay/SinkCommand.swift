@@ -21,10 +21,8 @@ package enum SinkCommand {
                 Requires an administrator token.
                 """,
             flags: Flag.connection + [
-                .value("kind", "KIND", "kind of receiver", isRequired: true), .filter,
-                .value("search", "TEXT", "only events that contain this text"), .query,
-                .value(
-                    "from", "SEQUENCE", "first sequence to deliver (default: the next new event)"),
+                .value("kind", "KIND", "kind of receiver", isRequired: true)
+            ] + selectionFlags + [
                 .toggle("batch", "webhook and json: send several events per request"),
                 .toggle("without-notes", "leave out the notes"),
                 .toggle("newline-framing", "syslog: one message per line, without a length"),
@@ -34,9 +32,9 @@ package enum SinkCommand {
                 .json,
             ],
             examples: [
+                "echo https://example.com/hook | daybook target create errors --kind json",
+                "daybook sink create errors --kind json --search error --from 0",
                 "daybook sink create siem https://splunk.example.com:8088 --kind splunk",
-                "daybook sink create errors https://example.com/hook --kind webhook "
-                    + "--search error --from 0",
             ], run: create),
         Command(
             words: ["sink", "list"],
@@ -62,6 +60,12 @@ package enum SinkCommand {
             isDestructive: { _ in true }, run: delete),
     ]
 
+    /// The flags that say which events a new sink or subscription gets.
+    static let selectionFlags: [Flag] = [
+        .filter, .value("search", "TEXT", "only events that contain this text"), .query,
+        .start("begin at", default: "the next new event"),
+    ]
+
     /// The options of a sink, as flags and as members.
     static let options: [(flag: String, member: String)] = [
         ("batch", "batch"), ("without-notes", "without_notes"),
@@ -81,12 +85,7 @@ package enum SinkCommand {
                 "ADDRESS is missing: it is required except for the kinds \(ChatTarget.kindList)")
         }
         object.member("kind", kind, to: &body)
-        object.member("filters", arguments.all("filter"), to: &body)
-        if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
-        if let query = try query(arguments) { object.member("q", query, to: &body) }
-        if let from = try arguments.number("from", in: 0...(.max >> 2)) {
-            object.member("from", from, to: &body)
-        }
+        try append(selectionOf: arguments, &object, to: &body)
         for (flag, name) in options where arguments.isSet(flag) {
             object.name(name, to: &body)
             JSONWriter.append(true, to: &body)
@@ -95,15 +94,39 @@ package enum SinkCommand {
         let client = try HTTPClient(arguments)
         if arguments.value("query") != nil { try require(.v4, for: "--query", client) }
         if arguments.isSet("removals") { try require(.v6, for: "--removals", client) }
+        TypedTimeNote.print(arguments, client)
         let request = IdempotentRequest.post("/v1/sinks" + strictness(arguments), body)
         let sink = try JSONAnswer(try client.answer(to: request))
         StandardStream.output.write(
             arguments.isSet("json")
                 ? sink.raw(sink.document.root) + "\n" : "created \(line(sink))\n")
-        if let hint = sink.optionalText("hint", sink.document.root) {
-            Warnings.print("hint: \(hint)")
-        }
+        printHint(of: sink)
         return .done
+    }
+
+    /// Appends the members for `selectionFlags`.
+    static func append(
+        selectionOf arguments: Arguments, _ object: inout JSONObjectWriter, to body: inout [UInt8]
+    ) throws(UsageError) {
+        object.member("filters", arguments.all("filter"), to: &body)
+        if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
+        if let query = try query(arguments) { object.member("q", query, to: &body) }
+        if let from = try arguments.start() { object.member("from", from, to: &body) }
+    }
+
+    static func printHint(of response: JSONAnswer) {
+        guard let hint = response.optionalText("hint", response.document.root) else { return }
+        Warnings.print("hint: \(Printable.text(hint))")
+    }
+
+    /// The column OLDEST UNREAD of a list.
+    static func unreadAge(_ row: Int, in response: JSONAnswer) -> String {
+        guard let view = UnreadView.read(row, in: response), let seconds = view.ageSeconds else {
+            return "unknown"
+        }
+        guard case .some(.some) = view.oldestAt else { return "none" }
+        return seconds == 0
+            ? "0 s" : DurationText.text(microseconds: min(seconds, 1 << 40) * 1_000_000)
     }
 
     /// A blank query, as from an unset variable of a script, would deliver every event.
@@ -141,7 +164,7 @@ package enum SinkCommand {
             var table = Table([
                 ("NAME", .left), ("KIND", .left), ("STATE", .left), ("BEHIND", .right),
                 ("ADDRESS", .left), ("REASON", .left), ("SKIPPED", .right),
-                ("LAST SUCCESS", .left), ("LAST ERROR", .left),
+                ("LAST SUCCESS", .left), ("LAST ERROR", .left), ("OLDEST UNREAD", .left),
             ])
             for sink in answer.elements("sinks", answer.document.root) {
                 let members: [StaticString] = [
@@ -153,7 +176,7 @@ package enum SinkCommand {
                     members.map { answer.text($0, sink) }
                         + [
                             seconds(answer.text("last_success_at", sink)),
-                            errorTime == "-" ? "-" : error,
+                            errorTime == "-" ? "-" : error, unreadAge(sink, in: answer),
                         ])
             }
             return table.text()

@@ -15,7 +15,7 @@ package enum SinkRepairCommand {
                 as skipped.
                 """,
             flags: Flag.connection + [
-                .value("from", "SEQUENCE", "resume at this sequence (default: where it stopped)"),
+                .start("resume at", default: "where it stopped"),
                 .json,
             ],
             examples: ["daybook sink resume siem", "daybook sink resume siem --from 1200"],
@@ -128,12 +128,15 @@ package enum SinkRepairCommand {
     }
 
     static func resume(_ arguments: Arguments) throws -> ExitCode {
-        guard let from = try arguments.number("from", in: 0...(.max >> 2)) else {
+        guard let from = try arguments.start() else {
             return try send("POST", target(arguments, "resume"), arguments)
         }
         // Gateways of release 0.2.0 would ignore `from` and resume. They lack this route.
-        _ = try HTTPClient(arguments).answer(to: HTTPRequest(target: target(arguments, "skipped")))
-        return try send("POST", target(arguments, "resume?from=\(from)"), arguments)
+        let client = try HTTPClient(arguments)
+        _ = try client.answer(to: HTTPRequest(target: target(arguments, "skipped")))
+        TypedTimeNote.print(arguments, client)
+        return try send(
+            "POST", target(arguments, "resume?from=\(PercentEncoding.encode(from))"), arguments)
     }
 
     static func resend(_ arguments: Arguments) throws -> ExitCode {
@@ -185,7 +188,9 @@ package enum SinkRepairCommand {
         let request = HTTPRequest(
             method: method, target: target, headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
-            try SinkCommand.line(JSONAnswer(body)) + "\n"
+            let sink = try JSONAnswer(body)
+            SinkCommand.printHint(of: sink)
+            return SinkCommand.line(sink) + "\n"
         }
     }
 }

@@ -1,19 +1,51 @@
 import Bytes
 package import CommandLine
 import JSON
+import Linux
 
-/// `daybook subscription list | delete`: the readers whose positions the log keeps.
+/// `daybook subscription …`: the readers whose positions the log keeps.
 package enum SubscriptionCommand {
     package static let commands: [Command] = [
+        Command(
+            words: ["subscription", "create"], operands: "NAME", operandCount: 1,
+            summary: "create a subscription, which remembers how far a program has read",
+            details: """
+                It belongs to the token's application. Read it with `daybook replay --subscription
+                NAME`, or over HTTP. Creating the same one again changes nothing.
+                """,
+            flags: Flag.connection + SinkCommand.selectionFlags + [
+                .toggle("removals", "add rows that say which events to delete from a copy"), .json,
+            ],
+            examples: [
+                "daybook subscription create warehouse --from 0 --removals",
+                "daybook subscription create failures --query outcome:failed --from yesterday",
+            ], run: create),
         Command(
             words: ["subscription", "list"],
             summary: "list the subscriptions of all applications, with their lag",
             details: """
                 BEHIND counts all sequences from NEXT to the end of the log, including events that
-                do not match or have expired. Requires an administrator token.
+                do not match or have expired. OLDEST UNREAD is the age of the first revision that
+                does match. Requires an administrator token.
                 """,
             flags: Flag.connection + [.json],
             examples: ["daybook subscription list", "daybook subscription list --json"], run: list),
+        Command(
+            words: ["subscription", "reset"], operands: "NAME", operandCount: 1,
+            summary: "move a subscription back or forward",
+            details: """
+                Its reader continues from there with its next page. A subscription with removals
+                only moves back. NAME may also be APP/NAME.
+                """,
+            flags: Flag.connection + [
+                Flag.start("move it to").withoutVariable,
+                .toggle("dry-run", "say what would be read again or skipped, and change nothing"),
+                .json,
+            ],
+            examples: [
+                "daybook subscription reset warehouse --from yesterday --dry-run",
+                "daybook subscription reset planox2/warehouse --from 2026-03-01T14:00Z",
+            ], isDestructive: { !$0.isSet("dry-run") }, run: reset),
         Command(
             words: ["subscription", "delete"], operands: "NAME", operandCount: 1,
             summary: "delete a subscription of any application",
@@ -25,27 +57,93 @@ package enum SubscriptionCommand {
             ], isDestructive: { _ in true }, run: delete),
     ]
 
-    private static func delete(_ arguments: Arguments) throws -> ExitCode {
-        let row = try Listing.find(in: [.subscriptions], arguments).row
-        var target = "/v1/subscriptions/\(PercentEncoding.encode(row["name"]))"
-        if let application = row.name("application") {
-            // An older gateway would ignore the application, and delete the token's own of that name.
-            target += "?strict=true&application=\(PercentEncoding.encode(application))"
-        } else {
-            try requireNoApplication(try HTTPClient(arguments))
+    private static func create(_ arguments: Arguments) throws -> ExitCode {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("name", arguments.positional[0], to: &body)
+        try SinkCommand.append(selectionOf: arguments, &object, to: &body)
+        if arguments.isSet("removals") { object.member("removals", true, to: &body) }
+        object.close(to: &body)
+        TypedTimeNote.print(arguments, try HTTPClient(arguments))
+        let request = IdempotentRequest.post(
+            "/v1/subscriptions" + SinkCommand.strictness(arguments), body)
+        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            let row = try JSONAnswer(body)
+            SinkCommand.printHint(of: row)
+            let root = row.document.root
+            return Printable.lines(
+                "subscription \(row.text("name", root)): its next sequence is \(row.text("next_sequence", root))\n"
+            )
         }
+    }
+
+    private static func reset(_ arguments: Arguments) throws -> ExitCode {
+        guard let from = try arguments.start() else { throw UsageError("--from is missing") }
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("from", from, to: &body)
+        object.member("dry_run", arguments.isSet("dry-run"), to: &body)
+        object.close(to: &body)
+        TypedTimeNote.print(arguments, try HTTPClient(arguments))
+        var request = IdempotentRequest.post(try target(arguments, "/reset"), body)
+        request.newFeature = "`subscription reset`"
+        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            let response = try JSONAnswer(body)
+            SinkCommand.printHint(of: response)
+            return Printable.lines(describe(reset: response))
+        }
+    }
+
+    private static func describe(reset response: JSONAnswer) -> String {
+        let root = response.document.root
+        let number = { UInt64(response.text($0, root)) ?? 0 }
+        let (before, after) = (number("previous_sequence"), number("next_sequence"))
+        let isDryRun = response.isTrue("dry_run", root)
+        let name = "subscription \(response.text("name", root))"
+        let ending = isDryRun ? "; nothing was changed\n" : "\n"
+        guard before != after else { return "\(name) is at sequence \(after) already" + ending }
+        let count = Counted.text(number(after < before ? "read_again" : "skipped"), "revision")
+        let gone = response.texts("may_lack", root).joined(separator: ", ")
+        return "\(name) \(isDryRun ? "would move" : "moved") from sequence \(before) to \(after): "
+            + "\(count) \(isDryRun ? "would" : "will") be \(after < before ? "read again" : "skipped")"
+            + ending
+            + (gone.isEmpty
+                ? "" : "other revisions of that period are gone (\(gone)), and are not counted\n")
+    }
+
+    private static func delete(_ arguments: Arguments) throws -> ExitCode {
         let request = HTTPRequest(
-            method: "DELETE", target: target, headers: [IdempotentRequest.key])
+            method: "DELETE", target: try target(arguments), headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { _ in "deleted\n" }
     }
 
-    /// A request that names no application deletes the subscription of the token's own.
+    /// The address of the subscription that the operand means. A token that may not list those of
+    /// all applications means its own.
+    private static func target(_ arguments: Arguments, _ action: String = "") throws -> String {
+        var name = arguments.positional[0]
+        var query = ""
+        do {
+            let row = try Listing.find(in: [.subscriptions], arguments).row
+            name = row["name"]
+            if let application = row.name("application") {
+                // An older gateway would ignore the application, and take the token's own of that name.
+                query = "?strict=true&application=\(PercentEncoding.encode(application))"
+            } else {
+                try requireNoApplication(try HTTPClient(arguments))
+            }
+        } catch let failure as CommandFailure
+            where failure.slug == "permission-denied" && !name.contains("/")
+        {}
+        return "/v1/subscriptions/\(PercentEncoding.encode(name))\(action)\(query)"
+    }
+
+    /// A request that names no application means the subscription of the token's own.
     private static func requireNoApplication(_ client: HTTPClient) throws {
         let caller = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/self")))
         guard (caller.optionalText("application", caller.document.root) ?? "").isEmpty else {
             throw CommandFailure(
                 .refused,
-                "this subscription has no application: delete it with a token that has none, "
+                "this subscription has no application: use a token that has none, "
                     + "such as the file admin-token")
         }
     }
@@ -56,13 +154,16 @@ package enum SubscriptionCommand {
             let response = try JSONAnswer(body)
             var table = Table([
                 ("APPLICATION", .left), ("NAME", .left), ("REACH", .left), ("MADE BY", .left),
-                ("NEXT", .right), ("BEHIND", .right),
+                ("NEXT", .right), ("BEHIND", .right), ("OLDEST UNREAD", .left),
             ])
             let members: [StaticString] = [
                 "application", "name", "reach", "made_by", "next_sequence", "behind",
             ]
             for row in response.elements("subscriptions", response.document.root) {
-                table.append(members.map { response.text($0, row) }.map { $0.isEmpty ? "-" : $0 })
+                table.append(
+                    members.map { response.text($0, row) }.map { $0.isEmpty ? "-" : $0 } + [
+                        SinkCommand.unreadAge(row, in: response)
+                    ])
             }
             return table.text()
         }

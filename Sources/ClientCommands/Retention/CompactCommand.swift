@@ -44,7 +44,7 @@ package enum CompactCommand {
                 arguments.isSet("json")
                     ? total.json(policy)
                     : total.details + CompactionPreview.summary(total, policy: policy, client))
-            CompactionPreview.warn(policy: policy, isDryRun: true, client)
+            CompactionPreview.warn(policy: policy, after: total, client)
             return .done
         }
         if kind == .dropDamaged { try requireAllNodes(client) }
@@ -52,7 +52,7 @@ package enum CompactCommand {
         if kind != .latest, isInteractive(arguments) {
             try confirm(policy, client)
         } else {
-            warnings = CompactionPreview.warnings(policy: policy, isDryRun: false, client)
+            warnings = CompactionPreview.warnings(policy: policy, client)
         }
         let answer = try JSONAnswer(
             try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
@@ -87,8 +87,9 @@ package enum CompactCommand {
     }
 
     private static func confirm(_ policy: String, _ client: HTTPClient) throws {
+        let total: EstimateSum
         do {
-            let total = try CompactionPreview.fetch(policy: policy, client)
+            total = try CompactionPreview.fetch(policy: policy, client)
             StandardStream.output.write(
                 total.drop.text + CompactionPreview.summary(total, policy: policy, client))
         } catch let failure as CommandFailure {
@@ -96,7 +97,7 @@ package enum CompactCommand {
                 failure.code,
                 "the preview failed, and nothing was removed (--confirm skips it): \(failure)")
         }
-        CompactionPreview.warn(policy: policy, isDryRun: true, client)
+        CompactionPreview.warn(policy: policy, after: total, client)
         guard try InputLine.ask("Compact with \(policy)? This cannot be undone.") else {
             throw CommandFailure(.refused, "nothing was removed")
         }
@@ -144,6 +145,8 @@ struct RunSummary {
     private var before: UInt64 = 0
     private var after: UInt64 = 0
     private var effect: CompactionEffectView?
+    /// The figures that `compaction list` shows.
+    private var logged: RemovedView = .init()
     /// A sentence for each node that took no part because of its clock.
     private var withheld: [String] = []
     private let files: CheckedNodes
@@ -157,6 +160,9 @@ struct RunSummary {
         files = CheckedNodes(cluster)
         let obstacles = CompactionObstacles(status: cluster.view)
         (damage, roomNeeds) = (obstacles.damageWarning ?? earlierDamage, obstacles.roomNeeds)
+        if let found = cluster.view.compaction?.run, found.id == UInt64(run) {
+            logged = found.removed
+        }
         for node in cluster.view.nodes {
             let part = node.storage.compaction
             guard part.run == UInt64(run) else { continue }
@@ -192,9 +198,18 @@ struct RunSummary {
     private func effectLines(_ advice: CompactionAdvice) -> String {
         guard let effect, state == "completed" else { return "" }
         let isUnchanged = compacted == 0 && expired == 0 && erased == 0 && damage == nil
+        let segments = logged.freedBytes ?? Int64(clamping: before) - Int64(clamping: after)
+        let freed = FreedBytes(segments: segments, expired: expired, effect)
+        let others =
+            Int64(clamping: compacted &+ expired) - Int64(clamping: logged.revisions ?? .max)
         return EffectText.lines(isUnchanged ? [advice.ifNothingGoes] : [])
-            + EffectText.directory(effect, isPreview: false)
-            + EffectText.lines(EffectText.advice(effect, advice))
+            + EffectText.lines([
+                others > 0
+                    ? "\(others) of these were stubs of earlier compactions, or Daybook's own records"
+                    : ""
+            ])
+            + EffectText.directory(
+                effect, freed: compacted &+ expired == 0 ? nil : freed, isPreview: false, advice)
     }
 
     func text(_ advice: CompactionAdvice) -> String {

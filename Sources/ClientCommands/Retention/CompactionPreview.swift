@@ -50,13 +50,18 @@ enum CompactionPreview {
     }
 
     /// Writes to standard error what the figures do not show.
-    static func warn(policy: String, isDryRun: Bool, _ client: HTTPClient) {
-        StandardStream.error.write(warnings(policy: policy, isDryRun: isDryRun, client))
+    static func warn(policy: String, after preview: EstimateSum, _ client: HTTPClient) {
+        StandardStream.error.write(warnings(policy: policy, after: preview, client))
     }
 
     /// The lines of `warn`, for a command that prints them only if its request is accepted.
-    static func warnings(policy: String, isDryRun: Bool, _ client: HTTPClient) -> String {
-        let target = "/v1/compactions/warnings?policy=\(PercentEncoding.encode(policy))"
+    static func warnings(policy: String, after preview: EstimateSum? = nil, _ client: HTTPClient)
+        -> String
+    {
+        let isDryRun = preview != nil
+        let target =
+            "/v1/compactions/warnings?policy=\(PercentEncoding.encode(policy))"
+            + (preview?.readers == nil ? "" : "&counted=true")
         var warnings: [String] = []
         do throws(CommandFailure) {
             let response = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
@@ -75,10 +80,12 @@ enum CompactionPreview {
                 warnings = CompactionObstacles(status: status).dryRunWarnings(for: order.policy)
             }
             warnings.append(
-                "sinks and subscriptions could not be listed: any that lag will miss the unread events "
+                "sinks and subscriptions could not be listed: any that lag would miss any unread revisions "
                     + "that this compaction removes")
         }
-        return warnings.map { "warning: \(Printable.text($0))\n" }.joined()
+        return (warnings + (preview?.readerWarnings ?? [])).map {
+            "warning: \(Printable.text($0))\n"
+        }.joined()
     }
 }
 
@@ -95,6 +102,8 @@ struct EstimateSum {
     private(set) var expired: UInt64 = 0
     /// nil from older servers.
     private(set) var effect: CompactionEffectView?
+    /// The readers that would lose something; nil unless every page has counted them.
+    private(set) var readers: [ReaderLossView]? = []
     private(set) var before: UInt64 = 0
     private(set) var after: UInt64 = 0
     /// The part of `after` in segments that change.
@@ -108,6 +117,10 @@ struct EstimateSum {
 
     mutating func add(_ answer: JSONAnswer) {
         drop.add(answer)
+        add(
+            readers: answer.member("readers", answer.document.root).flatMap {
+                .read($0, in: answer)
+            })
         if let node = answer.member("effect", answer.document.root),
             let page = CompactionEffectView.read(node, in: answer)
         {
@@ -134,6 +147,27 @@ struct EstimateSum {
         }
     }
 
+    private mutating func add(readers page: [ReaderLossView]?) {
+        guard let page, let earlier = readers else { return readers = nil }
+        let groups = Dictionary(grouping: earlier + page) {
+            "\($0.kind) \($0.application) \($0.name)"
+        }
+        readers = groups.sorted { $0.key < $1.key }.map { _, parts in
+            var sum = parts[0]
+            sum.revisions = parts.reduce(0) { $0.saturatingAdd($1.revisions) }
+            sum.isExact = parts.allSatisfy(\.isExact)
+            return sum
+        }
+    }
+
+    var readerWarnings: [String] {
+        (readers ?? []).map { reader in
+            "\(reader.kind) \(reader.name)\(reader.application.isEmpty ? "" : " of \(reader.application)"): "
+                + "it \(reader.isExact ? "will miss" : "may miss up to") "
+                + "\(Counted.text(reader.revisions, "unread revision")) that this compaction removes"
+        }
+    }
+
     var details: String {
         (StandardStream.output.isTerminal && rows.count > Self.shownRows ? "" : table.text())
             + drop.text
@@ -147,6 +181,11 @@ struct EstimateSum {
     /// The change of the rewritten segments alone, which is all that an older server tells.
     var segmentChange: Int64 { Int64(clamping: after) - Int64(clamping: before) }
 
+    /// nil if nothing would be removed.
+    var freed: FreedBytes? {
+        gone == 0 ? nil : FreedBytes(segments: -segmentChange, expired: expired, effect)
+    }
+
     func summary(policy: String, _ advice: CompactionAdvice) -> String {
         let counts =
             "\(Counted.text(rows.count, "segment")): \(Counted.text(gone, "revision")) would go"
@@ -158,12 +197,16 @@ struct EstimateSum {
                 + EffectText.lines(segmentChange > 0 ? [advice.ifLarger] : [])
         }
         return counts + EffectText.lines(gone == 0 ? [advice.ifNothingGoes] : [])
-            + EffectText.directory(effect, isPreview: true)
-            + EffectText.lines(EffectText.advice(effect, advice))
+            + EffectText.directory(effect, freed: freed, isPreview: true, advice)
     }
 
     func json(_ policy: String) -> String {
-        let member = effect.map { ",\"effect\":" + String(decoding: $0.json, as: UTF8.self) } ?? ""
+        var member = effect.map { ",\"effect\":" + String(decoding: $0.json, as: UTF8.self) } ?? ""
+        if let readers {
+            var list: [UInt8] = []
+            readers.appendJSON(to: &list)
+            member += ",\"readers\":" + String(decoding: list, as: UTF8.self)
+        }
         return
             "{\"dry_run\":true,\"policy\":\"\(policy)\",\"segments\":[\(rows.joined(separator: ","))],"
             + "\"events_kept\":\(kept),\"events_gone\":\(gone),\"bytes_before\":\(before),"

@@ -17,24 +17,61 @@ enum EffectText {
         return " (\(Counted.text(effect.wholeEvents, "event disappears", "events disappear")))"
     }
 
-    static func directory(_ effect: CompactionEffectView, isPreview: Bool) -> String {
-        let verbs =
-            isPreview ? ("would grow by about", "would shrink by about") : ("grew by", "shrank by")
-        return "the data \(effect.dataBytes > 0 ? verbs.0 : verbs.1) "
-            + "\(size(effect.dataBytes)): segments \(signed(effect.segmentBytes)), "
-            + "index and tree \(signed(effect.derivedBytes))\n"
-            + (effect.preallocatedBytes == 0
-                ? ""
-                : "apart from that, the space preallocated for new events: "
-                    + "\(signed(effect.preallocatedBytes))\n")
+    /// `freed` is nil if nothing is removed.
+    static func directory(
+        _ effect: CompactionEffectView, freed: FreedBytes?, isPreview: Bool,
+        _ advice: CompactionAdvice
+    ) -> String {
+        let other = effect.dataBytes &+ (freed?.total ?? 0)
+        let change =
+            other > 0
+            ? (isPreview
+                ? "would grow by about \(size(other)), which is"
+                : "grew by \(size(other)), which would have been")
+                + " written anyway: the newest events' index and tree"
+                + (isPreview ? "" : ", and new events")
+            : "\(isPreview ? "would shrink by about" : "shrank by") \(size(other)), as older segments are compressed or merged"
+        return lines(
+            [
+                freed?.text(isPreview: isPreview) ?? "",
+                other == 0 ? "" : (freed == nil ? "" : "apart from that, ") + "the data \(change)",
+                effect.preallocatedBytes == 0
+                    ? ""
+                    : "the space preallocated for new events: \(signed(effect.preallocatedBytes))",
+            ] + self.advice(freed, advice))
     }
 
-    /// Explains a growth; empty without one.
-    static func advice(_ effect: CompactionEffectView?, _ advice: CompactionAdvice) -> [String] {
-        effect?.dataBytes ?? 0 > 0 ? [advice.ifLarger] : []
+    /// Says what to do about a removal that frees nothing; empty otherwise.
+    static func advice(_ freed: FreedBytes?, _ advice: CompactionAdvice) -> [String] {
+        freed.map { $0.total <= 0 } == true ? [advice.ifLarger] : []
     }
 
     static func lines(_ sentences: [String]) -> String {
         sentences.filter { !$0.isEmpty }.map { Printable.text($0) + "\n" }.joined()
+    }
+}
+
+/// The bytes that a removal itself frees; negative if files grow.
+struct FreedBytes {
+    private let segments: Int64
+    /// Only an expiry shrinks index and tree.
+    private let derived: Int64
+
+    var total: Int64 { segments &+ derived }
+
+    init(segments: Int64, expired: UInt64, _ effect: CompactionEffectView?) {
+        self.segments = segments
+        derived = expired > 0 ? max(0 &- (effect?.derivedBytes ?? 0), 0) : 0
+    }
+
+    func text(isPreview: Bool) -> String {
+        let size = EffectText.size
+        guard total > 0 else {
+            return isPreview
+                ? "the removal would free nothing: the segments would grow by about \(size(total))"
+                : "the removal freed nothing: the segments grew by \(size(total))"
+        }
+        return "the removal \(isPreview ? "would free about" : "freed") \(size(total))"
+            + (derived > 0 ? ", of which \(size(derived)) in index and tree" : "")
     }
 }

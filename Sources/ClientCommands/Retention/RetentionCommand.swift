@@ -75,10 +75,10 @@ package enum RetentionCommand {
                         + CompactionPreview.summary(total, policy: wanted.policy, client)
                         + "repeat with --confirm to store the setting and begin the first compaction\n"
             )
-            CompactionPreview.warn(policy: wanted.policy, isDryRun: true, client)
+            CompactionPreview.warn(policy: wanted.policy, after: total, client)
             return .done
         }
-        let warnings = CompactionPreview.warnings(policy: wanted.policy, isDryRun: false, client)
+        let warnings = CompactionPreview.warnings(policy: wanted.policy, client)
         let earlier: [String] = runWarnings(try? ClusterView(asking: client))
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)

@@ -27,6 +27,14 @@ extension Flag {
             + "is a sequence, as in `daybook history`"
     ).withoutVariable
 
+    /// `--from`, for a reader's first revision.
+    static func start(_ verb: String, default: String? = nil) -> Flag {
+        .value(
+            "from", "WHEN",
+            "\(verb) this sequence, or the first revision recorded since this time: 2026-03-01, yesterday, 24h"
+                + (`default`.map { " (default: \($0))" } ?? ""))
+    }
+
     static let writtenBy: Flag = .value(
         "written-by", "ID", "only revisions that the token with this id wrote"
     ).withoutVariable
@@ -78,11 +86,20 @@ extension Arguments {
         return givenFilters.map { Self.resolve(filter: $0.filter) }
     }
 
-    /// The value of `--as-of`. A day such as `yesterday` becomes a date of this machine's calendar.
-    func asOf() throws(UsageError) -> String? {
-        guard let text = value("as-of") else { return nil }
+    func asOf() throws(UsageError) -> String? { try moment("as-of") }
+
+    /// The value of `--from`: a sequence of at most `limit`, or a time.
+    func start(limit: UInt64 = .max >> 2) throws(UsageError) -> String? {
+        guard let text = try moment("from") else { return nil }
+        let isNumber = text.dropFirst(text.hasPrefix("+") ? 1 : 0).allSatisfy(\.isNumber)
+        return isNumber ? try number("from", in: 0...limit).map { "\($0)" } : text
+    }
+
+    /// A time or a sequence. A day such as `yesterday` becomes a date of this machine's calendar.
+    private func moment(_ flag: String) throws(UsageError) -> String? {
+        guard let text = value(flag) else { return nil }
         guard !text.allSatisfy(\.isWhitespace) else {
-            throw UsageError("--as-of is empty: give a time, such as 2026-03-01, or a sequence")
+            throw UsageError("--\(flag) is empty: give a time, such as 2026-03-01, or a sequence")
         }
         guard let time = RelativeTime(text), case .day = time else { return text }
         let now = Timestamp.now

@@ -7,7 +7,7 @@ import Times
 /// Says how a time of day without a zone is read, if commands print times in another zone.
 enum TypedTimeNote {
     static func print(_ arguments: Arguments, _ client: HTTPClient) {
-        for flag in ["as-of", "since", "before"] where arguments.value("time-zone") == nil {
+        for flag in ["as-of", "from", "since", "before"] where arguments.value("time-zone") == nil {
             guard let text = arguments.value(flag), text.contains(":"),
                 case let bytes = Array(text.utf8),
                 let written = try? WrittenTime(bytes.span, 0..<bytes.count), !written.namesZone,

@@ -46,7 +46,7 @@ package struct ChangeEffect {
                 from: ledger.retentionSetting?.setting.order, to: setting?.order)
             partAction = "retention/period"
         case .erase: self.init(owner)
-        case .compact, .eraseRecords, .eraseBatch: self.init("")
+        case .compact, .stopCompaction, .eraseRecords, .eraseBatch: self.init("")
         case .look: self.init(nil)
         case .directory(let change):
             self.init(of: change, in: ledger.directory, ledger.rules.version)
@@ -111,6 +111,10 @@ package struct ChangeEffect {
         case .deleteSubscription(let id):
             self.init(
                 directory.subscription(id)?.concerned, from: directory.subscription(id)?.settings)
+        case .resetSubscription(let id, _):
+            self = updating(directory.subscription(id)?.concerned) { state in
+                state.subscription(id).map { [Setting("next_sequence", number: $0.position.value)] }
+            }
         case .pauseSink(let id, _), .changeSink(let id, _):
             self = updating("") { $0.subscription(id)?.settings }
         case .monitor(let change): self.init(of: change, in: directory.monitors)

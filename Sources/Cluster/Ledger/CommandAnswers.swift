@@ -92,7 +92,7 @@ extension CommandAnswer {
             return nil
         case .directory: self = .changed
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
-            .setRetention, .addCaseHold, .removeCaseHold:
+            .setRetention, .addCaseHold, .removeCaseHold, .stopCompaction:
             preconditionFailure("no change of the directory: \(change)")
         }
     }

@@ -333,11 +333,19 @@ package struct Ledger {
         case .addCaseHold, .removeCaseHold:
             guard rules.version >= .v4 else { throw .malformed(header.index, offset: start) }
             return applyRetention(command, at: header)
+        case .stopCompaction:
+            guard rules.version.recordsRunEnds else {
+                throw .malformed(header.index, offset: start)
+            }
+            return applyRetention(command, at: header)
         case .setRetention(let setting):
             guard rules.version >= .v4 else { throw .malformed(header.index, offset: start) }
             return setRetention(setting, request: command.request, at: header)
         case .look(let uniqueID):
             guard uniqueID.isEmpty else { throw .malformed(header.index, offset: start) }
+            if command.request.high == RunAccount.endRequest {
+                retention.account?.isEndRecorded = true
+            }
             // A gateway repeats refusals until it has an answer, and they must count once.
             if command.isOfRefusals {
                 answers.remember(command.request, .changed, at: header.index)

@@ -66,9 +66,12 @@ extension Ledger {
         case .compact(let order):
             let running = retention.run?.index
             if running == nil { raiseExpiryBound(for: order, at: header.timestamp) }
-            if running == nil { retention.begin(order, at: header) }
+            if running == nil { retention.begin(order, at: header, rules: rules.version) }
             answers.remember(
                 command.request, .compacting(running ?? header.index), at: header.index)
+        case .stopCompaction:
+            retention.cancelRun(at: header.timestamp)
+            answers.remember(command.request, .changed, at: header.index)
         case .addHold(let id, let reason):
             retention.addHold(id, reason: reason, author: command.author, at: header)
             answers.remember(command.request, .held, at: header.index)
@@ -145,11 +148,12 @@ extension Ledger {
             if compaction.isBaseline, compaction.sealCount > remaining { return }
             retention.open(
                 compaction, at: header, users: directory.subjects, rules: rules.version)
-        case .compactDone(let index, let outputs, let isRecorded):
+        case .compactDone(let index, let outputs, let isRecorded, let removed):
             guard let step = retention.open?.compaction else { return }
             let next: RemovalBaseline = baseline(after: step, isRecorded: isRecorded)
             guard retention.done(index, outputs: outputs) else { return }
             baseline = next
+            if step.isStepOfRun { retention.account?.add(removed) }
             if let lastRecord { noteRestart(in: lastRecord, of: entry, step: index) }
             // Removal records may be among the lost entries.
             if step.dropsDamaged, outputs != step.inputs { restartBaseline(.dropDamaged) }

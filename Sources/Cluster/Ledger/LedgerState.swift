@@ -27,8 +27,10 @@ package enum StateFormat: UInt32, Comparable, Sendable {
     case sixthRules = 9
     /// The format of logs with rules 7.
     case seventhRules = 10
+    /// The format of logs with rules 8; open until the next release.
+    case eighthRules = 11
 
-    package static let current = StateFormat.seventhRules
+    package static let current = StateFormat.eighthRules
 
     /// The state format for these rules. Every replica writes the same bytes, whatever its release.
     package init(of rules: LogRules) {
@@ -41,6 +43,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
             case .v5: .fifthRules
             case .v6: .sixthRules
             case .v7: .seventhRules
+            case .v8: .eighthRules
             }
     }
 
@@ -97,6 +100,7 @@ extension Ledger {
         if format >= .sixthRules { directory.backups.appendSection(to: &bytes) }
         if format >= .sixthRules { directory.invitations.appendSection(to: &bytes) }
         if format >= .sixthRules { readerRestart?.append(to: &bytes) }
+        if format >= .eighthRules { retention.account?.append(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
             bytes += [Self.inheritedKeyTag] + inheritedKey
         }
@@ -155,6 +159,7 @@ extension Ledger {
         if format >= .sixthRules { try directory.backups.readSection(&cursor, bytes) }
         if format >= .sixthRules { try directory.invitations.readSection(&cursor, bytes) }
         if format >= .sixthRules { readerRestart = try ReaderRestart.read(&cursor, bytes) }
+        if format >= .eighthRules { retention.account = try RunAccount.read(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
         {
             inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())

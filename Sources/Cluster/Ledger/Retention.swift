@@ -71,6 +71,11 @@ package struct OpenCompaction: Equatable, Sendable {
 
     /// It takes the erasures before this entry out of its inputs.
     package var erasureBound: LogIndex { compaction.erasureBound ?? index }
+
+    /// The segments by which it advances the run. A step of a cancelled run may outlast that run.
+    func progress(of run: CompactionRun) -> UInt64 {
+        compaction.isStepOfRun && index > max(run.index, run.restartedAt) ? compaction.sealCount : 0
+    }
 }
 
 /// How a run ended.
@@ -79,7 +84,10 @@ package struct RunResult: Equatable, Sendable {
         case completed = 1
         /// No majority made the same outputs: something is wrong with inputs or indexes.
         case noMajority = 2
+        /// Its outputs were lost, or a restore ended it.
         case stopped = 3
+        /// An administrator stopped it. From `LogRules.v8` on.
+        case cancelled = 4
     }
 
     package let run: LogIndex
@@ -110,6 +118,8 @@ package struct Retention: Equatable, Sendable {
     package internal(set) var run: CompactionRun?
     package internal(set) var open: OpenCompaction?
     package internal(set) var lastResult: RunResult?
+    /// Belongs to `run`, or else to `lastResult`. nil if that ran under rules before 8.
+    package internal(set) var account: RunAccount?
     /// SEALs that were applied, and so the segments before the open one.
     package internal(set) var sealCount: UInt64 = 0
     package internal(set) var lastSeal = LogIndex.zero
@@ -154,6 +164,11 @@ package struct Retention: Equatable, Sendable {
 
     /// Whether no compaction is under way or owed to an erasure.
     package var isIdle: Bool { open == nil && run == nil && newestErasure == nil }
+
+    /// The last run's result, until the log has the administrative event of its end.
+    package var unrecordedEnd: RunResult? {
+        run == nil && account?.isEndRecorded == false ? lastResult : nil
+    }
 
     /// The oldest such entry.
     package var oldestErasure: LogIndex? {
@@ -207,9 +222,19 @@ package struct Retention: Equatable, Sendable {
         sealedSequence = sequence
     }
 
-    mutating func begin(_ order: CompactionOrder, at header: EntryHeader) {
+    mutating func begin(_ order: CompactionOrder, at header: EntryHeader, rules: LogRules) {
         run = makeRun(order, at: header.index, time: header.timestamp)
+        account = rules.recordsRunEnds ? RunAccount(removed: RemovedAmount()) : nil
         endRunIfComplete(at: header.timestamp)
+    }
+
+    /// Ends the run. Its open step goes on if that is done, and is void otherwise.
+    mutating func cancelRun(at time: Timestamp) {
+        guard var run else { return }
+        if let step = open, step.compaction.isStepOfRun, !step.isDone { open = nil }
+        run.doneCount += open?.progress(of: run) ?? 0
+        account = account ?? RunAccount()
+        end(run, .cancelled, at: time)
     }
 
     /// The run that a command with this index and time begins.
@@ -366,6 +391,7 @@ package struct Retention: Equatable, Sendable {
     mutating func undoCompactions(after kept: LogIndex, at header: EntryHeader) {
         open = nil
         compactedThrough = header.index
+        forgetRemovedAmount()
         if let run {
             end(run, .stopped, at: header.timestamp)
         } else if lastResult?.run ?? .zero > kept {
@@ -379,12 +405,16 @@ package struct Retention: Equatable, Sendable {
 
     /// The segments do not show all that the last run did.
     mutating func undoLastRun(at time: Timestamp) {
+        forgetRemovedAmount()
         lastResult = lastResult.map {
             RunResult(
                 run: $0.run, policy: $0.policy, startedAt: $0.startedAt, endedAt: time,
                 segmentCount: 0, outcome: .stopped)
         }
     }
+
+    /// Removed revisions may be back, so the run's end is recorded anew, without figures.
+    mutating func forgetRemovedAmount() { account = account.map { _ in RunAccount() } }
 
     /// Makes finished erasures pending again.
     mutating func reopenErasures(where hasBytes: (Erased) -> Bool) {
@@ -400,8 +430,8 @@ package struct Retention: Equatable, Sendable {
             deletions.removeAll { $0 < bound }
             erasures.finish(before: bound, by: index)
             naming = naming.filter { $0.index >= bound || erasures[$0.mark]?.removedBy != index }
-        } else if open.compaction.isStepOfRun, open.index > run?.restartedAt ?? .zero {
-            run?.doneCount += open.compaction.sealCount
+        } else if let run {
+            self.run?.doneCount += open.progress(of: run)
             endRunIfComplete(at: header.timestamp)
         }
     }

@@ -87,7 +87,10 @@ extension Retention {
 extension Retention {
     /// Makes it that of a log which ends with `seal`, and in which no compaction is under way.
     mutating func end(with seal: EntryHeader, segmentCount: UInt64, restored: Sequence) {
-        if let run { end(run, .stopped, at: seal.timestamp) }
+        if let run {
+            forgetRemovedAmount()
+            end(run, .stopped, at: seal.timestamp)
+        }
         open = nil
         sealCount = segmentCount
         lastSeal = seal.index

@@ -27,4 +27,5 @@ enum StateSection: UInt8 {
     case backups = 162
     case invitations = 163
     case readerRestart = 170
+    case runAccount = 171
 }

@@ -11,8 +11,8 @@ package struct ClusterCommand: Equatable, Sendable {
         /// All that was acknowledged is to be in sealed segments.
         case seal
         /// What such an order would do, from the segment at this place of the archive on. Changes
-        /// nothing.
-        case estimate(CompactionOrder, from: UInt64)
+        /// nothing. With `readers` it counts their losses too.
+        case estimate(CompactionOrder, from: UInt64, readers: [ReaderScope]? = nil)
         /// The legal holds behind this unique_id. Changes nothing.
         case holds(after: [UInt8])
         /// The members. Changes nothing.
@@ -39,8 +39,9 @@ package struct ClusterCommand: Equatable, Sendable {
             case .retention: .v6
             case .caseHolds, .coverage: .v6
             case .heldEvents: .v8
-            case .estimate(let order, _) where order.policy == .dropDamaged: .v7
-            case .estimate(let order, _): order.policy == .expire ? .v6 : .v3
+            case .estimate(_, _, _?): .v10
+            case .estimate(let order, _, _) where order.policy == .dropDamaged: .v7
+            case .estimate(let order, _, _): order.policy == .expire ? .v6 : .v3
             case .transfer, .seal, .holds, .members: .v3
             }
         }
@@ -66,9 +67,11 @@ package struct ClusterCommand: Equatable, Sendable {
         author = TokenID(try cursor.integer(bytes))
         switch try cursor.integer(bytes, as: UInt8.self) {
         case 1: action = .transfer(to: NodeID(try cursor.integer(bytes)))
-        case 2:
+        case let code where code == 2 || code == 9:
             let order = try CompactionOrder(&cursor, bytes)
-            action = .estimate(order, from: try cursor.integer(bytes))
+            let place: UInt64 = try cursor.integer(bytes)
+            let readers = code == 9 ? try ReaderScope.list(&cursor, bytes) : nil
+            action = .estimate(order, from: place, readers: readers)
         case 3: action = .holds(after: bytes.copy(try cursor.counted(bytes)))
         case 4: action = .seal
         case 5: action = .members
@@ -98,10 +101,11 @@ package struct ClusterCommand: Equatable, Sendable {
         case .transfer(let node):
             payload.append(1)
             payload.append(littleEndian: node.value)
-        case .estimate(let order, let place):
-            payload.append(2)
+        case .estimate(let order, let place, let readers):
+            payload.append(readers == nil ? 2 : 9)
             order.append(to: &payload)
             payload.append(littleEndian: place)
+            if let readers { ReaderScope.append(readers, to: &payload) }
         case .holds(let uniqueID):
             payload.append(3)
             payload.append(counted: uniqueID)
@@ -208,10 +212,11 @@ package struct ClusterReply: Equatable, Sendable {
         case 2: outcome = .none
         case 3: outcome = .unknown
         case 4: outcome = .estimate(try CompactionEstimate(&cursor, bytes))
-        case 23:
+        case let code where code == 23 || code == 24:
+            let readers = code == 24 ? try ReaderLoss.list(&cursor, bytes) : nil
             let effect = try CompactionEffect(&cursor, bytes)
             var estimate = try CompactionEstimate(&cursor, bytes)
-            estimate.effect = effect
+            (estimate.effect, estimate.readers) = (effect, readers)
             outcome = .estimate(estimate)
         case 5: outcome = .holds(try HoldsPage(&cursor, bytes))
         case 9: outcome = .retention(try RetentionStatus.Schedule.read(&cursor, bytes))
@@ -245,7 +250,8 @@ package struct ClusterReply: Equatable, Sendable {
         case .none: payload.append(2)
         case .unknown: payload.append(3)
         case .estimate(let estimate):
-            payload.append(estimate.effect == nil ? 4 : 23)
+            payload.append(estimate.effect == nil ? 4 : estimate.readers == nil ? 23 : 24)
+            if let readers = estimate.readers { ReaderLoss.append(readers, to: &payload) }
             estimate.effect?.append(to: &payload)
             estimate.append(to: &payload)
         case .holds(let page):

@@ -67,7 +67,8 @@ package struct CommandRequest: Equatable, Sendable {
         case .directory(.monitor(let change)): return change.definition?.isWithinLimits ?? true
         case .directory(.changeSink(_, .update(let update))):
             return update.filters?.count ?? 0 <= UInt8.max
-        case .createToken, .revokeToken, .directory, .setRetention, .addCaseHold, .removeCaseHold:
+        case .createToken, .revokeToken, .directory, .setRetention, .addCaseHold, .removeCaseHold,
+            .stopCompaction:
             return true
         }
     }

@@ -25,11 +25,16 @@ package struct CompactionReport: Equatable, Sendable {
     /// The events that the outputs lose. Sent with `made` for a policy by age, from `LogRules.v6` on,
     /// unless they exceed `RemovedRanges.stepLimit`.
     package private(set) var readers: RemovedRanges?
+    /// Sent with `made`, from `LogRules.v8` on.
+    package private(set) var removed: RemovedAmount?
 
-    package init(compaction: LogIndex, stage: Stage, readers: RemovedRanges? = nil) {
+    package init(
+        compaction: LogIndex, stage: Stage, readers: RemovedRanges? = nil,
+        removed: RemovedAmount? = nil
+    ) {
         self.compaction = compaction
         self.stage = stage
-        if case .made(_, _?) = stage { self.readers = readers }
+        if case .made(_, _?) = stage { (self.readers, self.removed) = (readers, removed) }
     }
 
     package init(_ payload: Range<Int>, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -49,6 +54,7 @@ package struct CompactionReport: Equatable, Sendable {
             for _ in 0..<count { removals.append(try RemovalRange(&cursor, bytes)) }
             stage = .made(outputs, removals: removals)
             if code == 7 { readers = try RemovedRanges(&cursor, bytes) }
+            if cursor.remaining > 0 { removed = try RemovedAmount(&cursor, bytes) }
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
         try cursor.finish()
@@ -77,6 +83,7 @@ package struct CompactionReport: Equatable, Sendable {
             payload.append(littleEndian: UInt32(removals.count))
             for range in removals { range.append(to: &payload) }
             readers?.append(to: &payload)
+            removed?.append(to: &payload)
         case .withheld: payload.append(2)
         case .failed: payload.append(3)
         case .swapped: payload.append(4)

@@ -60,6 +60,8 @@ package struct CompactionStatus: Equatable, Sendable {
             case completed = 1
             case noMajority = 2
             case stopped = 3
+            /// From `LogRules.v8` on.
+            case cancelled = 4
 
             package var slug: String {
                 switch self {
@@ -67,6 +69,7 @@ package struct CompactionStatus: Equatable, Sendable {
                 case .completed: "completed"
                 case .noMajority: "no-majority"
                 case .stopped: "stopped"
+                case .cancelled: "cancelled"
                 }
             }
         }
@@ -111,6 +114,8 @@ package struct CompactionStatus: Equatable, Sendable {
     package var caseHolds: UInt32 = 0
     /// The run's, if this node has measured it. From `PeerVersion.v8` on, at the end of `NodeStatus`.
     package var effect: CompactionEffect?
+    /// What the log says of the run. From `PeerVersion.v10` on, at the end of `NodeStatus`.
+    package var removed: RemovedAmount?
     /// Whether `effect` is still to come.
     package var isMeasuring: Bool = false
 

@@ -40,7 +40,7 @@ extension AppliedChange {
                 version: version, time: time, change: change, endsLostAccess: endsLostAccess,
                 savesRememberMe: savesRememberMe)
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
-            .setRetention, .addCaseHold, .removeCaseHold:
+            .setRetention, .addCaseHold, .removeCaseHold, .stopCompaction:
             throw ByteDefect(offset: payload.lowerBound)
         }
     }

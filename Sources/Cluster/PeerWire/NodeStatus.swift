@@ -197,7 +197,7 @@ package struct NodeStatus: Equatable, Sendable {
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) {
         let present: UInt8 = try cursor.integer(bytes)
-        guard present & 0x3f < 16 else { throw ByteDefect(offset: cursor.offset - 1) }
+        guard present & 0x20 == 0 else { throw ByteDefect(offset: cursor.offset - 1) }
         if present & 1 != 0 { space = try SpaceUsage(&cursor, bytes) }
         if present & 2 != 0 { shortage = try RoomShortage(&cursor, bytes) }
         if present & 4 != 0 {
@@ -210,6 +210,7 @@ package struct NodeStatus: Equatable, Sendable {
         contradictsLeader = present & 8 != 0
         storage.compaction.isMeasuring = present & 0x40 != 0
         if present & 0x80 != 0 { storage.compaction.effect = try CompactionEffect(&cursor, bytes) }
+        if present & 0x10 != 0 { storage.compaction.removed = try RemovedAmount(&cursor, bytes) }
         if cursor.remaining > 0 { columns = try ColumnStatus(&cursor, bytes) }
     }
 
@@ -278,12 +279,15 @@ package struct NodeStatus: Equatable, Sendable {
         let effect = version >= .v8 ? storage.compaction.effect : nil
         if version >= .v8, storage.compaction.isMeasuring { present |= 0x40 }
         if effect != nil { present |= 0x80 }
+        let removed = version.reportsRemovedAmount ? storage.compaction.removed : nil
+        if removed != nil { present |= 0x10 }
         payload.append(present)
         space?.append(to: &payload)
         shortage?.append(to: &payload)
         if !stores.isEmpty { payload.append(UInt8(stores.count)) }
         for store in stores { store.append(to: &payload) }
         effect?.append(to: &payload)
+        removed?.append(to: &payload)
         columns?.append(to: &payload)
     }
 }

@@ -109,6 +109,8 @@ package struct CompactionEstimate: Equatable, Sendable {
     package var drop: DropPreview?
     /// This page's share. `ClusterReply` encodes it; nil from older leaders.
     package var effect: CompactionEffect?
+    /// The readers that would lose something; nil unless they were asked for. Needs `effect`.
+    package var readers: [ReaderLoss]?
 
     package init() {}
 

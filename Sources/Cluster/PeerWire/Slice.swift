@@ -152,7 +152,7 @@ package struct SliceRequest: Equatable, Sendable {
 }
 
 extension EventFilter {
-    fileprivate init(
+    init(
         ofSlice cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) {
         try self.init(&cursor, bytes)
@@ -171,7 +171,7 @@ extension EventFilter {
         reach = try EventReach.ending(&cursor, bytes)
     }
 
-    fileprivate func append(toSlice payload: inout [UInt8]) {
+    func append(toSlice payload: inout [UInt8]) {
         append(to: &payload)
         payload.append(littleEndian: (recordedSince ?? .absent).microseconds)
         payload.append(littleEndian: (recordedUntil ?? .absent).microseconds)

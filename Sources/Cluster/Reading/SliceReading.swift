@@ -181,6 +181,7 @@ struct SliceReading {
             let place: Place = place(holding: sequence, places, manifest)
             let part = rest.clamped(to: place.header.firstSequence..<place.header.nextSequence)
             if place.header.kind != .pruned || readsPrunedRuns,
+                place.header.kind != .events || !skipsAuditEvents,
                 let stop = try read(.sequences(part), of: entry(at: place), &leaf)
             {
                 return stop
@@ -190,6 +191,11 @@ struct SliceReading {
                 ? rest.lowerBound..<part.lowerBound : part.upperBound..<rest.upperBound
         }
         return nil
+    }
+
+    /// Whether entries of audit events can be passed by unread.
+    private var skipsAuditEvents: Bool {
+        job.request.form == .records && filter.resources == .administration
     }
 
     private func place(

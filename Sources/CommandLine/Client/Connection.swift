@@ -115,7 +115,12 @@ extension HTTPClient {
             throw error.failure
         }
         guard (200..<300).contains(head.status) else {
-            throw ServiceRefusal(head, body, givenFlags: givenFlags).failure
+            let failure = ServiceRefusal(head, body, givenFlags: givenFlags).failure
+            guard let feature = request.newFeature, failure.isNotFound || head.status == 405 else {
+                throw failure
+            }
+            throw CommandFailure(
+                .refused, "the gateway runs an older release, which lacks \(feature): upgrade it")
         }
         try request.validateQuery(in: head)
         return body

@@ -17,6 +17,8 @@ package struct HTTPRequest: Sendable {
 
     /// Each page of a result repeats them.
     private static let printedHints: Mutex<Set<String>> = Mutex([])
+    /// Names what the request is for, if older gateways lack its route.
+    package var newFeature: String?
 
     package init(
         method: String = "GET", target: String, contentType: String? = nil, body: [UInt8] = [],

@@ -348,7 +348,10 @@ package enum ControlPayload: Equatable, Sendable {
     case compact(Compaction)
     /// A majority made these outputs, one for each input, in their order. `isRecorded`, from
     /// `LogRules.v4` on: the entry's records are all the removal records that the step needs.
-    case compactDone(compaction: LogIndex, outputs: [Digest], isRecorded: Bool = false)
+    /// `removed`, from `LogRules.v8` on, needs `isRecorded`.
+    case compactDone(
+        compaction: LogIndex, outputs: [Digest], isRecorded: Bool = false,
+        removed: RemovedAmount? = nil)
     case compactAbandoned(compaction: LogIndex, CompactionAbandonment)
     /// The inputs of this compaction may be unlinked.
     case collect(compaction: LogIndex)
@@ -390,7 +393,9 @@ package enum ControlPayload: Equatable, Sendable {
             let outputs: [Digest] = try cursor.digests(bytes)
             let isRecorded: Bool = cursor.remaining > 0
             if isRecorded, try !cursor.flag(bytes) { throw ByteDefect(offset: cursor.offset - 1) }
-            self = .compactDone(compaction: compaction, outputs: outputs, isRecorded: isRecorded)
+            let removed = cursor.remaining > 0 ? try RemovedAmount(&cursor, bytes) : nil
+            self = .compactDone(
+                compaction: compaction, outputs: outputs, isRecorded: isRecorded, removed: removed)
         case .compactAbandoned:
             let compaction = LogIndex(try cursor.integer(bytes))
             guard let reason = CompactionAbandonment(rawValue: try cursor.integer(bytes)) else {
@@ -419,10 +424,11 @@ package enum ControlPayload: Equatable, Sendable {
         case .seal(let seal): seal?.append(to: &body)
         case .membership(let membership): membership.append(to: &body)
         case .compact(let compaction): compaction.append(to: &body)
-        case .compactDone(let compaction, let outputs, let isRecorded):
+        case .compactDone(let compaction, let outputs, let isRecorded, let removed):
             body.append(littleEndian: compaction.value)
             body.append(digests: outputs)
             if isRecorded { body.append(1) }
+            removed?.append(to: &body)
         case .compactAbandoned(let compaction, let reason):
             body.append(littleEndian: compaction.value)
             body.append(reason.rawValue)

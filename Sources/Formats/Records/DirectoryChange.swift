@@ -94,6 +94,8 @@ package enum DirectoryChange: Equatable, Sendable {
     case recordReads(Bool)
     case createSubscription(SubscriptionRow)
     case deleteSubscription(SubscriptionID)
+    /// Moves a subscription, and ends its lease. From `LogRules.v8` on.
+    case resetSubscription(SubscriptionID, to: Sequence)
     /// Bookkeeping, without an administrative event.
     case useSubscriptions([SubscriptionUse])
     /// Bookkeeping. From `LogRules.v4` on, it replaces uses of subscriptions and claims of mail.
@@ -187,6 +189,9 @@ package enum DirectoryChange: Equatable, Sendable {
             let row = try SessionRow(&cursor, bytes)
             self = .createSession(row, rehashed: try PasswordHash(&cursor, bytes))
         case 32: self = .leases(try LeaseChange.list(&cursor, bytes))
+        case 33:
+            let id = SubscriptionID(try cursor.integer(bytes))
+            self = .resetSubscription(id, to: try cursor.sequence(bytes))
         case 45:
             let id = SubscriptionID(try cursor.integer(bytes))
             self = .changeSink(id, try SinkChange(&cursor, bytes))
@@ -280,6 +285,10 @@ package enum DirectoryChange: Equatable, Sendable {
         case .deleteSubscription(let id):
             bytes.append(27)
             bytes.append(littleEndian: id.value)
+        case .resetSubscription(let id, let position):
+            bytes.append(33)
+            bytes.append(littleEndian: id.value)
+            bytes.append(littleEndian: position.value)
         case .useSubscriptions(let uses):
             bytes.append(28)
             SubscriptionUses.append(uses, to: &bytes)

@@ -31,6 +31,10 @@ package struct NamedID: Equatable, Sendable {
 
 /// What an administrator wants compacted: the beginning of a run over all archived segments.
 package struct CompactionOrder: Equatable, Sendable {
+    /// The actions of the administrative events with which a run begins and ends.
+    package static let startAction: String = "compactions/create"
+    package static let endAction: String = "compactions/end"
+
     package let policy: CompactionPolicy
     /// Events younger than this many microseconds at the command's time stay; 0 for `latest`.
     package let keptMicroseconds: UInt64
@@ -134,6 +138,8 @@ package struct DirectoryCommand: Equatable, Sendable {
         /// From `LogRules.v4` on.
         case addCaseHold(CaseHold)
         case removeCaseHold(name: [UInt8])
+        /// Ends the run that is under way. From `LogRules.v8` on.
+        case stopCompaction
     }
 
     /// Names the request: repeating it changes nothing and gets the first answer.
@@ -247,6 +253,7 @@ extension DirectoryCommand.Change {
                 try cursor.flag(bytes) ? try RetentionSetting(&cursor, bytes) : nil)
         case 51: self = .addCaseHold(try CaseHold(&cursor, bytes))
         case 52: self = .removeCaseHold(name: try CaseHold.readName(&cursor, bytes))
+        case 53: self = .stopCompaction
         case 25:
             let uniqueID = try cursor.counted(bytes)
             guard uniqueID.count <= Limits.shortStringBytes else {
@@ -308,6 +315,7 @@ extension DirectoryCommand.Change {
         case .removeCaseHold(let name):
             bytes.append(52)
             bytes.append(counted: name)
+        case .stopCompaction: bytes.append(53)
         case .look(let uniqueID):
             bytes.append(25)
             bytes.append(counted: uniqueID)

@@ -120,8 +120,9 @@ package struct LeaseRecord: Equatable, Sendable {
 }
 
 extension SubscriptionRow {
+    /// For leases, a reset makes a new row: no claim or position from before it counts.
     package var generation: RowGeneration {
-        RowGeneration(createdAt: createdAt, round: sink?.round ?? 0)
+        RowGeneration(createdAt: resetAt ?? createdAt, round: sink?.round ?? 0)
     }
 
     package var lease: LeaseRecord {

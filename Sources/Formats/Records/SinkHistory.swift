@@ -168,7 +168,7 @@ package struct SinkHistory: Equatable, Sendable {
 
 extension ByteCursor {
     /// The first sequence, and the one after the last.
-    mutating func sequences(_ bytes: Span<UInt8>) throws(ByteDefect) -> Range<Sequence> {
+    package mutating func sequences(_ bytes: Span<UInt8>) throws(ByteDefect) -> Range<Sequence> {
         let from = Sequence(try integer(bytes))
         let until = Sequence(try integer(bytes))
         guard from <= until, until <= .greatest else { throw ByteDefect(offset: offset - 16) }
@@ -184,7 +184,7 @@ extension ByteCursor {
 }
 
 extension [UInt8] {
-    mutating func append(sequences: Range<Sequence>) {
+    package mutating func append(sequences: Range<Sequence>) {
         append(littleEndian: sequences.lowerBound.value)
         append(littleEndian: sequences.upperBound.value)
     }

@@ -51,12 +51,15 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     package var pagesHaveRemovals: Bool = false
     /// When a reader of removals last began at sequence 0. Earlier calls to start again are not for it.
     package var copyBeganAt: Timestamp?
+    /// When it was last reset. From `LogRules.v8` on.
+    package var resetAt: Timestamp?
 
     /// Bits of the byte that says what follows the lease.
     private enum Part {
         static let sink: UInt8 = 1
         static let removals: UInt8 = 2
         static let copyStart: UInt8 = 4
+        static let reset: UInt8 = 8
     }
 
     package var wantsRemovals: Bool { sink?.options.contains(.removals) ?? pagesHaveRemovals }
@@ -99,7 +102,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         reader = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
         readUntil = Timestamp(microseconds: try cursor.integer(bytes))
         let parts = try cursor.integer(bytes, as: UInt8.self)
-        guard parts <= Part.sink | Part.removals | Part.copyStart else {
+        guard parts <= Part.sink | Part.removals | Part.copyStart | Part.reset else {
             throw ByteDefect(offset: cursor.offset - 1)
         }
         if parts & Part.sink != 0 { sink = try Sink(&cursor, bytes) }
@@ -107,6 +110,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         if parts & Part.copyStart != 0 {
             copyBeganAt = Timestamp(microseconds: try cursor.integer(bytes))
         }
+        if parts & Part.reset != 0 { resetAt = Timestamp(microseconds: try cursor.integer(bytes)) }
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -123,9 +127,11 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         var parts = sink == nil ? 0 : Part.sink
         if pagesHaveRemovals { parts |= Part.removals }
         if copyBeganAt != nil { parts |= Part.copyStart }
+        if resetAt != nil { parts |= Part.reset }
         bytes.append(parts)
         sink?.append(to: &bytes)
         if let copyBeganAt { bytes.append(littleEndian: copyBeganAt.microseconds) }
+        if let resetAt { bytes.append(littleEndian: resetAt.microseconds) }
     }
 }
 
@@ -193,7 +199,7 @@ package enum SubscriptionUses {
 }
 
 extension ByteCursor {
-    fileprivate mutating func sequence(_ bytes: Span<UInt8>) throws(ByteDefect) -> Sequence {
+    mutating func sequence(_ bytes: Span<UInt8>) throws(ByteDefect) -> Sequence {
         let sequence = Sequence(try integer(bytes))
         guard sequence <= .greatest else { throw ByteDefect(offset: offset - 8) }
         return sequence

@@ -21,6 +21,11 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     case v8 = 8
     /// Release 0.6.0.
     case v9 = 9
+    /// Open until the next release.
+    case v10 = 10
+
+    /// A node's status has what the newest compaction run has removed.
+    package var reportsRemovedAmount: Bool { self >= .v10 }
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
@@ -53,6 +58,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v6 = 6
     /// Release 0.6.0.
     case v7 = 7
+    /// Open until the next release.
+    case v8 = 8
 
     package static let newest = allCases[allCases.count - 1]
 
@@ -66,12 +73,18 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         case .v5: .v7
         case .v6: .v8
         case .v7: .v9
+        case .v8: .v10
         }
     }
 
     package var boundsErasureRounds: Bool { self >= .v4 }
     package var takesStepsBetweenRounds: Bool { self >= .v5 }
     package var shortensDigests: Bool { self >= .v6 }
+    package var resetsSubscriptions: Bool { self >= .v8 }
+    /// A compaction run can be stopped, and the log records its end with what it removed.
+    package var recordsRunEnds: Bool { self >= .v8 }
+    /// Every leader can count what readers would lose by a compaction.
+    package var previewsReaderLosses: Bool { self >= .v8 }
 
     package static func < (left: LogRules, right: LogRules) -> Bool {
         left.rawValue < right.rawValue

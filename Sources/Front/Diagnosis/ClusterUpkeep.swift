@@ -454,7 +454,7 @@ extension ClusterExamination {
             return (
                 "No gateway has its secret. Store a URL with `daybook target create`; for a sink with "
                     + "an address, set \(installation.setting("sink-secrets")).",
-                gatewayHost("a"), installation.journal(.gateway, "-g sink").command
+                gatewayHost("a"), daybook("sink test \(name)")
             )
         }
     }

@@ -61,6 +61,7 @@ final class ClientConnection {
     var admittedAt = Instant.zero
     /// What the current request was admitted with; nil without a good credential.
     var credentialID: TokenID?
+    var memo: RequestMemo = .init()
     /// Whether the route that it was admitted to records events.
     var recordsEvents: Bool = false
     /// When its bulk request began; nil for any other. What those hold is counted apart.

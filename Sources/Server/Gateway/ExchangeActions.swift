@@ -68,6 +68,8 @@ extension GatewayServer {
             cluster.fetch(item, from: nil, exchange: connection.exchangeID, now: now)
         case .carryOut(let plan): carryOut(plan, connection, now: now)
         case .planAgain: admit(connection, isOversized: false, now: now)
+        case .remember(let memo): connection.memo = memo
+        case .noteUnread(let marks): core.state.noteUnread(marks)
         case .awaitSignature(let sequence, let plan, let response):
             if awaitsProof(of: sequence, for: .resume(plan), connection, now: now) { return }
             perform(.respond(response), on: connection, now: now)

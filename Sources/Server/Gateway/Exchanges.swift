@@ -64,6 +64,7 @@ extension GatewayServer {
     private func handle(_ connection: ClientConnection, isOversized: Bool, now: Instant) {
         connection.access?.requestBytes = connection.http.body.count
         connection.admittedAt = now
+        connection.memo = RequestMemo()
         if let response = standing?.enrol(connection, isOversized: isOversized) {
             // The hosts' questions to each other would fill the access log.
             if response.status == 200 { connection.access = nil }
@@ -89,9 +90,11 @@ extension GatewayServer {
             id: connection.requestID, source: connection.source, time: moment(now),
             randomBytes: { RandomBytes.make(count: Entropy.byteCount) })
         incoming.isEncrypted = connection.socket.isEncrypted
+        incoming.memo = connection.memo
         let (plan, route) = core.plan(incoming, in: connection.http.bytes.span)
         connection.access?.credential = core.credentialID
         connection.credentialID = core.credentialID
+        connection.memo = core.memo
         connection.recordsEvents = route?.recordsEvents ?? false
         connection.http.handling = core.handling
         if core.credentialID != nil { connection.isIdentified = true }
@@ -232,7 +235,7 @@ extension GatewayServer {
         case .live: respond(health(200, "live", []), on: connection, now: now)
         case .ready(let verbose): respond(readiness(verbose), on: connection, now: now)
         case .member: respond(membership(), on: connection, now: now)
-        case .metrics: respond(metricsAnswer(), on: connection, now: now)
+        case .metrics(let unread): respond(metricsAnswer(unread), on: connection, now: now)
         }
     }
 

@@ -153,7 +153,7 @@ extension GatewayServer {
         return Response(status, word, reasons, headers: headers)
     }
 
-    func metricsAnswer() -> Response {
+    func metricsAnswer(_ unread: UnreadTimes) -> Response {
         var body: [UInt8] = []
         let counters = loops.sum(with: counters, of: place)
         counters.gateway.append(
@@ -167,6 +167,7 @@ extension GatewayServer {
             core.state.directory?.mail, isDelivering: counters.isDeliveringMail, to: &body)
         counters.sinks.append(
             core.state.directory?.sinks ?? [], logEnd: core.state.logEnd, to: &body)
+        unread.appendMetrics(core.state, to: &body)
         counters.monitors.append(
             core.state.directory?.monitors, logEnd: core.state.logEnd, to: &body)
         BackupStatus.appendMetrics(core.state.directory?.backups, to: &body)

@@ -39,7 +39,8 @@ enum AdministrativeExpiry {
         let command = try? DirectoryCommand(&cursor, bytes)
         switch command?.change {
         case .look: return command?.request.high != FiledRecord.lastingRequest
-        case .compact, .directory(.createSession), .directory(.signIn), .directory(.deleteSession):
+        case .compact, .stopCompaction, .directory(.createSession), .directory(.signIn),
+            .directory(.deleteSession):
             return true
         default: return false
         }

@@ -37,6 +37,8 @@ package struct CompactionRules: Equatable, Sendable {
     package var quotesErasedBefore: LogIndex = .zero
     /// Counts only with the policy `expire`.
     package var expiry: ExpiryStep = .init()
+    /// Only in a preview: the readers whose losses are counted. They change no output.
+    package var readers: [ReaderScope] = []
 
     package init(
         compaction: LogIndex, generation: UInt32, policy: CompactionPolicy, cut: Sequence,

@@ -14,6 +14,7 @@ struct EntryRewriter {
     private let rules: CompactionRules
     private let isWriting: Bool
     private var fates: RecordFates
+    private let losses: ReaderLosses
     private var stubs: StubEncoder = .init(hash: SHA256())
     private var digests: RecordDigests = .init()
     private var leaf: Leaf = .init(hash: SHA256())
@@ -38,6 +39,8 @@ struct EntryRewriter {
         run = PrunedRunBuilder(anchors: rules.expiry.anchors, isHashing: isWriting)
         removals = RemovalBitmaps(sequences)
         listing = RemovalListing(rules)
+        losses = ReaderLosses(rules.readers, in: sequences)
+        tally.readerLosses = Array(repeating: 0, count: rules.readers.count)
     }
 
     /// Decides about the entry at `start`; true if nothing of it survives an expiry. `prune` or
@@ -98,7 +101,11 @@ struct EntryRewriter {
             removals.insert(expired: subtree.sequences)
             if subtree.height == 0 {
                 tally.expired += 1
+                tally.revisions += 1
                 tally.dropped.append(subtree.first)
+                losses.count(
+                    nil, in: Span(), at: subtree.first, recordedAt: lastRecordedAt,
+                    to: &tally.readerLosses)
             } else {
                 tally.stubs += subtree.count
             }
@@ -176,6 +183,15 @@ struct EntryRewriter {
         }
     }
 
+    /// Counts a whole record that the policy removes.
+    private mutating func count(removing one: Judged, _ bytes: Span<UInt8>) throws(EntryDefect) {
+        if one.stored.resource == .auditEvent { tally.revisions += 1 }
+        guard !losses.isEmpty else { return }
+        losses.count(
+            try one.stored.view(bytes), in: bytes, at: one.sequence, recordedAt: one.recordedAt,
+            to: &tally.readerLosses)
+    }
+
     /// Appends an audit event without its digest, or a compacted stub in its short form. Returns the length.
     private mutating func shorten(
         _ stored: StoredHead, _ bytes: Span<UInt8>, to output: inout [UInt8]
@@ -204,6 +220,7 @@ struct EntryRewriter {
         case .compacted:
             let record: RecordView = try one.stored.view(bytes)
             tally.compacted += 1
+            try count(removing: one, bytes)
             removals.insert(.stub, at: one.sequence)
             if isWriting {
                 stubs.append(
@@ -230,6 +247,7 @@ struct EntryRewriter {
             return StubEncoder.erasedByteCount
         case .expired:
             tally.expired += 1
+            if !isStub { try count(removing: one, bytes) }
             removals.insert(.expired, at: one.sequence)
             if isWriting, isStub {
                 RecordStub.expired(leafEntry: try one.stored.leafEntry(bytes)).append(to: &output)
@@ -259,6 +277,7 @@ struct EntryRewriter {
             return
         case .auditEvent, .administration:
             tally.expired += 1
+            try count(removing: one, bytes)
             guard isWriting else { break }
             hash = leaf.hash(
                 of: try stored.view(bytes), in: bytes, sequence: one.sequence,

@@ -20,6 +20,10 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
     package var pruned: Int = 0
     /// Events whose current revision the policy removes.
     package var wholeEvents: Int = 0
+    /// Revisions of audit events that lose their content to the policy.
+    package var revisions: Int = 0
+    /// The unread revisions that each of `CompactionRules.readers` loses. It is not summed.
+    package var readerLosses: [UInt64] = []
     package var inputBytes = 0
     package var outputBytes = 0
 
@@ -27,6 +31,11 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
 
     /// Whether the output differs from the input.
     package var changes: Bool { compacted + erased + redacted + expired + pruned > 0 }
+
+    package var removed: RemovedAmount {
+        RemovedAmount(
+            revisions: UInt64(revisions), freedBytes: changes ? Int64(inputBytes - outputBytes) : 0)
+    }
 
     package var description: String {
         guard changes else { return "\(inputBytes) bytes stay as they are" }
@@ -46,6 +55,7 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
         left.dropped.append(contentsOf: right.dropped)
         left.pruned += right.pruned
         left.wholeEvents += right.wholeEvents
+        left.revisions += right.revisions
         left.inputBytes += right.inputBytes
         left.outputBytes += right.outputBytes
     }

@@ -84,6 +84,8 @@ package enum RunEntry: Equatable, Sendable {
     case step(LogIndex)
     /// Names a COMPACT entry of either kind.
     case abandoned(LogIndex)
+    /// An administrator's command that ends the run.
+    case stop
 
     /// Whether an entry with this header is worth decoding.
     fileprivate static func isCandidate(_ header: EntryHeader) -> Bool {
@@ -95,8 +97,13 @@ package enum RunEntry: Equatable, Sendable {
     /// nil for any other entry.
     fileprivate init?(_ entry: Entry) {
         if entry.header.kind == .directory {
-            guard let command = RunCommand(entry) else { return nil }
-            self = .command(command)
+            if let command = RunCommand(entry) {
+                self = .command(command)
+            } else if (try? entry.directoryCommand())?.change == .stopCompaction {
+                self = .stop
+            } else {
+                return nil
+            }
             return
         }
         var cursor = ByteCursor(entry.header.bodyRange)

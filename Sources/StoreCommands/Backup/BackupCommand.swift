@@ -16,7 +16,8 @@ package enum BackupCommand {
             details: """
                 The backup has every event that was recorded before the command started. DIR is
                 created, or brought up to date by copying only what is new. Needs an administrator's
-                token. `daybook restore` brings a backup back.
+                token. `daybook restore` brings a backup back. At a terminal, `daybook backup list`
+                prints the backups on record.
                 """,
             flags: Flag.connection + [
                 Flag.wait,
@@ -51,6 +52,7 @@ package enum BackupCommand {
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
+        if try listsInstead(of: path, arguments) { return .done }
         let start = Clock.monotonicNanoseconds()
         let watchdog = try BackupWatchdog()
         let recorder = BackupRecorder(arguments, directory: path)
@@ -104,6 +106,28 @@ package enum BackupCommand {
             if case .signal(let signal) = abandoned { signal.ending.reproduce() }
             throw error is HistoryConflict ? CommandFailure(.refused, "\(error)") : error
         }
+    }
+
+    /// `list` and `status` are questions when a person types them. For a script they are directories.
+    private static func listsInstead(of path: String, _ arguments: Arguments) throws -> Bool {
+        guard path == "list" || path == "status" else { return false }
+        guard StandardStream.output.isTerminal || StandardStream.error.isTerminal else {
+            Warnings.print(
+                "daybook: warning: backing up into the directory ./\(path). `daybook status` shows the backups on record"
+            )
+            return false
+        }
+        let view = try ClusterView(asking: try HTTPClient(arguments))
+        guard let backups = view.backups else {
+            throw CommandFailure(
+                .refused,
+                "no record of backups is available: it needs an administrator's token and a finished "
+                    + "upgrade. To back up into a directory of that name, write ./\(path)")
+        }
+        StandardStream.output.write(
+            arguments.isSet("json") ? backups.json + [0x0A] : Array(BackupLines.text(view).utf8))
+        Warnings.print("note: to back up into a directory of that name, write ./\(path)")
+        return true
     }
 
     private static func make(_ path: String, _ arguments: Arguments, _ recorder: BackupRecorder)

@@ -310,7 +310,7 @@ struct StoreAudit {
         }
         var cursor = ByteCursor(start..<end)
         switch try? ControlPayload(entry.kind, &cursor, bytes) {
-        case .compactDone(let compaction, _, let isRecorded):
+        case .compactDone(let compaction, _, let isRecorded, _):
             lastCompaction = max(lastCompaction, compaction)
             if !isRecorded, entry.index > stateIndex { hasBaseline = false }
         case .compactAbandoned(_, .outputsLost) where entry.index > stateIndex: hasBaseline = false

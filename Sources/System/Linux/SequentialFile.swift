@@ -128,6 +128,25 @@ package struct OutputFile: ~Copyable {
         }
     }
 
+    /// Returns once what was written is on the disk, or was read from the pipe. Throws EPIPE if the pipe
+    /// is closed first, or just afterwards: a reader such as `head` reads more than it uses.
+    package func waitUntilTaken() throws(SystemError) {
+        var status = stat()
+        _ = try checkedByErrno(unsafe fstat(descriptor.number, &status), name)
+        if status.st_mode & S_IFMT == S_IFREG {
+            _ = try checkedByErrno(fsync(descriptor.number), name)
+        }
+        guard status.st_mode & S_IFMT == S_IFIFO else { return }
+        var unread: Int32 = 0
+        repeat {
+            _ = try checkedByErrno(unsafe ioctl(descriptor.number, UInt(FIONREAD), &unread), name)
+            var request = pollfd(fd: descriptor.number, events: 0, revents: 0)
+            if unsafe poll(&request, 1, unread > 0 ? 10 : 100) > 0 {
+                throw SystemError(call: name, code: EPIPE)
+            }
+        } while unread > 0
+    }
+
     /// Makes a file durable; of standard output nothing is promised.
     package mutating func finish() throws(SystemError) {
         guard isFile else { return }

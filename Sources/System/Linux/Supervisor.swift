@@ -132,7 +132,7 @@ package final class Supervisor: Sendable {
     }
 
     /// The address of a socket by its path, or by an abstract name behind `@`; nil for other kinds.
-    private static func address(_ name: String) -> [UInt8]? {
+    static func address(_ name: String) -> [UInt8]? {
         var bytes = Array(name.utf8)
         guard let first = bytes.first, bytes.count < 108 else { return nil }
         switch first {

@@ -24,7 +24,8 @@ enum CommandTable {
             MailCommand.commands, AlertCommand.commands, NotificationCommand.commands,
             SinkCommand.commands, SinkRepairCommand.commands, SubscriptionCommand.commands),
         group(
-            "Retention", RetentionCommand.commands, CompactCommand.commands, HoldCommand.commands,
+            "Retention", RetentionCommand.commands, CompactCommand.commands,
+            CompactionCommand.commands, HoldCommand.commands,
             EraseCommand.commands),
         group(
             "Backups, files and proofs", BackupCommand.commands, RestoreCommand.commands,

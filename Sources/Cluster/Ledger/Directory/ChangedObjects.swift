@@ -19,14 +19,15 @@ struct ChangedObjects {
             .eraseBatch, .look:
             return []
         // Operating the cluster has no reach.
-        case .compact, .setRetention: return []
+        case .compact, .stopCompaction, .setRetention: return []
         }
     }
 
     private func objects(of change: DirectoryChange) -> [StoredObject] {
         switch change {
         case .createSubscription(let row): return [.subscription(row)]
-        case .deleteSubscription(let id), .pauseSink(let id, _), .changeSink(let id, _):
+        case .deleteSubscription(let id), .resetSubscription(let id, _), .pauseSink(let id, _),
+            .changeSink(let id, _):
             return directory.subscription(id).map { [.subscription($0)] } ?? []
         case .monitor(let change): return objects(of: change)
         // A new key makes the secrets of all other targets unreadable.

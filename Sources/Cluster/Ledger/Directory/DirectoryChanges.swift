@@ -13,7 +13,7 @@ extension Directory {
             case .revokeToken(let id): revoke(id, at: time)
             case .directory(let change): apply(change, at: time)
             case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
-                .setRetention, .addCaseHold, .removeCaseHold:
+                .setRetention, .addCaseHold, .removeCaseHold, .stopCompaction:
                 preconditionFailure("no change of the directory: \(change)")
             }
         if fits, case .directory(let change) = change {
@@ -91,6 +91,7 @@ extension Directory {
         case .deleteSubscription(let id):
             subscriptionTable.remove(id)
             sinkIDs.removeAll { $0 == id }
+        case .resetSubscription(let id, let position): reset(id, to: position, at: time)
         case .useSubscriptions(let uses): for use in uses { note(use, at: time) }
         case .leases(let changes): for change in changes { note(change, at: time) }
         case .pauseSink(let id, let isPaused): pause(sink: id, isPaused, at: time)

@@ -34,6 +34,8 @@ package enum DirectoryObjection: UInt8, CaseIterable, Error, Sendable {
     case keptOut = 18
     case unknownSubscription = 19
     case unknownMonitor = 20
+    /// A reset would move a reader of removals forward.
+    case skipsRemovals = 21
     case unknownTarget = 90
     /// The secret is encrypted with another key than the stored ones.
     case otherKey = 91
@@ -102,7 +104,7 @@ extension Directory {
             try judgeLast(without: id)
         case .look: guard knowsOwners else { throw .permission }
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .setRetention,
-            .addCaseHold, .removeCaseHold:
+            .addCaseHold, .removeCaseHold, .stopCompaction:
             break
         }
     }
@@ -214,6 +216,8 @@ extension Directory {
         case .recordReads: guard knowsOwners else { throw .permission }
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
+        case .resetSubscription(let id, let position):
+            try validate(resetOf: id, to: position, author)
         case .changeSink(let id, let change): try validate(change, of: id)
         case .monitor(let change): try monitors.validate(change)
         case .pauseSink(let id, _):
@@ -308,7 +312,7 @@ extension DirectoryCommand.Change {
         switch self {
         case .createToken: ("tokens", "create")
         case .revokeToken: ("tokens", "revoke")
-        case .compact, .setRetention: ("compactions", "create")
+        case .compact, .stopCompaction, .setRetention: ("compactions", "create")
         case .addHold, .addCaseHold: ("holds", "create")
         case .removeHold, .removeCaseHold: ("holds", "delete")
         case .erase, .eraseRecords, .eraseBatch: ("audit_events_fmp", "erase")
@@ -344,7 +348,7 @@ extension DirectoryChange {
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")
         case .pauseSink, .changeSink: ("sinks", "update")
         case .monitor(let change): change.permission
-        case .createSubscription, .deleteSubscription: ("events", "subscribe")
+        case .createSubscription, .deleteSubscription, .resetSubscription: ("events", "subscribe")
         case .useSubscriptions, .leases: nil
         }
     }

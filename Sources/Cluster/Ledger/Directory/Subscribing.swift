@@ -29,6 +29,22 @@ extension Directory {
         else { throw .unknownSubscription }
     }
 
+    func validate(resetOf id: SubscriptionID, to position: Sequence, _ author: Authority)
+        throws(DirectoryObjection)
+    {
+        guard let row = subscription(id), row.sink == nil, row.application == author.application
+        else { throw .unknownSubscription }
+        try row.validate(resetTo: position)
+    }
+
+    /// `copyBeganAt` stays, because the reader keeps its copy and still needs restart rows.
+    mutating func reset(_ id: SubscriptionID, to position: Sequence, at time: Timestamp) {
+        subscriptionTable.update(id) { row in
+            (row.position, row.resetAt) = (position, time)
+            (row.reader, row.readUntil) = (Identifier(high: 0, low: 0), .absent)
+        }
+    }
+
     mutating func create(_ subscription: SubscriptionRow, at time: Timestamp) -> Bool {
         guard self.subscription(subscription.id) == nil else { return false }
         var row = subscription
@@ -56,5 +72,11 @@ extension Directory {
             row.readUntil = time.advanced(byMicroseconds: SubscriptionRow.lease)
             row.position = max(row.position, use.position)
         }
+    }
+}
+
+extension SubscriptionRow {
+    package func validate(resetTo next: Sequence) throws(DirectoryObjection) {
+        if wantsRemovals, next > position { throw .skipsRemovals }
     }
 }

@@ -249,8 +249,9 @@ struct Administration {
             return nil
         case .members: return .members(log.memberReport(now: turn.now))
         case .change(let change): return begin(change, of: command, &stage, &log, &turn)
-        case .estimate(let order, let place):
-            return beginEstimate(order, from: place, for: reader, &stage, log, &turn)
+        case .estimate(let order, let place, let readers):
+            return beginEstimate(
+                order, from: place, readers: readers, for: reader, &stage, log, &turn)
         case .holds(let uniqueID): return log.holds(after: uniqueID, for: reader, &turn)
         case .caseHolds:
             return .caseHolds(

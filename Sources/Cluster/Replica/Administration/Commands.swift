@@ -14,6 +14,10 @@ extension Administration {
         _ command: CommandRequest, _ request: inout Request, _ log: inout ReplicatedLog,
         _ turn: inout Turn
     ) -> Answer? {
+        // A new run would replace the result that has yet to be recorded.
+        if case .compact = command.command.change, log.ledger.retention.unrecordedEnd != nil {
+            return nil
+        }
         guard let result = log.refusal(of: command, &request.coverage, &turn) else {
             if case .eraseBatch(let batch) = command.command.change {
                 request.stage = .erasing(ErasureProgress(batch, of: command, log.ledger))
@@ -132,6 +136,9 @@ extension ReplicatedLog {
             if order.policy == .dropDamaged, ledger.rules.version < .v5 { return .refused }
             guard ledger.knowsApplications(of: order) else { return .objected(.unknownApplication) }
             return ledger.retention.run == nil ? nil : .running
+        case .stopCompaction:
+            guard ledger.rules.version.recordsRunEnds else { return .refused }
+            return ledger.retention.run == nil ? .unknownID : nil
         case .setRetention(let setting):
             guard ledger.rules.version >= .v4 else { return .refused }
             guard let order = setting?.order else { return nil }
@@ -180,6 +187,11 @@ extension ReplicatedLog {
             return isLearner ? nil : .objected(.unknownInvitation)
         case .changeSink where ledger.rules.version < .v4: return .refused
         case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
+        case .resetSubscription(_, let position):
+            let isAllowed =
+                ledger.rules.version.resetsSubscriptions && position <= ledger.nextSequence
+            return isAllowed ? nil : .refused
+        case .createSubscription(let row) where row.resetAt != nil: return .refused
         case .createSession(_, .some) where ledger.rules.version < .v4: return .refused
         default: return nil
         }
@@ -237,7 +249,8 @@ extension ReplicatedLog {
         var body = request.record
         var payload: [UInt8] = []
         switch command.change {
-        case .createToken, .revokeToken, .directory, .setRetention, .addCaseHold, .removeCaseHold:
+        case .createToken, .revokeToken, .directory, .setRetention, .addCaseHold, .removeCaseHold,
+            .stopCompaction:
             command.append(to: &payload)
         case .compact(var order):
             order.restartsOnRelease = order.policy == .newerThan && ledger.rules.version >= .v6

@@ -14,6 +14,7 @@ import SegmentLog
 /// 3. If a majority agrees, it proposes COMPACT_DONE, and members swap their files. Otherwise it
 ///    abandons the step.
 /// 4. When a majority has swapped, it proposes GC, and members delete the old files.
+/// 5. When a run is over, it records the result, before another run can begin.
 ///
 /// If no member has the outputs of a step that is done, `LostOutputs` goes before all of this.
 /// Each decision rests on applied state, with one entry on its way at a time. So a new leader
@@ -50,7 +51,8 @@ struct CompactionLead {
     func isIdle(_ log: ReplicatedLog) -> Bool {
         guard log.serves else { return true }
         return !erasures.hasRound && log.hasCompacted && log.ledger.retention.isIdle
-            && log.ledger.pendingBaseline == nil && log.activeSchedule == nil
+            && log.ledger.retention.unrecordedEnd == nil && log.ledger.pendingBaseline == nil
+            && log.activeSchedule == nil
     }
 
     mutating func advance(_ log: inout ReplicatedLog, _ turn: inout Turn) {
@@ -61,6 +63,8 @@ struct CompactionLead {
         if let kept = lostOutputs.compactionToKeep(reports, log, now: turn.now) {
             erasures.cancelRound()
             proposed = log.propose(.compactAbandoned(compaction: kept, .outputsLost), &turn)
+        } else if let result = log.ledger.retention.unrecordedEnd {
+            proposed = log.recordEnd(of: result, &turn)
         } else if let open = log.ledger.retention.open {
             let decision = decide(on: open, &log, &turn)
             carryOut(decision, on: open, &log, &turn)

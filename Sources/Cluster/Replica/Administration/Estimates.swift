@@ -30,6 +30,8 @@ struct RunningEstimate {
     var dropped: DroppedEvents = .init()
     var change: DirectoryBytes
     var wholeEvents: Int = 0
+    /// One for each of `rules.readers`; nil if the request has no readers.
+    var losses: [ReaderLoss]?
     var deadline: Instant?
     /// The applications whose holds the requester may see.
     let reader: ObjectReach
@@ -50,7 +52,8 @@ struct EstimateBasis {
 extension Administration {
     /// Has the segments from `place` on looked at, as many as one page takes. One estimate after the other.
     mutating func beginEstimate(
-        _ order: CompactionOrder, from place: UInt64, for reader: ObjectReach,
+        _ order: CompactionOrder, from place: UInt64, readers: [ReaderScope]?,
+        for reader: ObjectReach,
         _ stage: inout Request.Stage, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         if order.policy == .expire, log.ledger.rules.version < .v4 {
@@ -67,6 +70,7 @@ extension Administration {
             preconditionFailure("no rules for the policy \(order.policy)")
         }
         rules.cut = basis?.cut ?? rules.cut
+        rules.readers = readers ?? []
         estimateBasis = EstimateBasis(
             order: order, time: time, cut: rules.cut,
             expiresAt: turn.now.advanced(byNanoseconds: EstimateBasis.keptNanoseconds))
@@ -75,12 +79,16 @@ extension Administration {
         let mergedCount: Int = Int(archive.sealCount) - archive.segments.count
         let last: Int = max(Int(run.segmentCount) - mergedCount, 0)
         let first = min(Int(clamping: place), last)
-        let running = RunningEstimate(
+        var running = RunningEstimate(
             rules: rules, storage: log.settledStorage(segmentCount: last + 1),
             tail: log.tailSegments(through: log.ledger.applied),
             through: log.ledger.applied, next: first,
             end: min(first + CompactionEstimate.limit, last), last: last,
             change: first == 0 ? log.overhead(of: rules) : DirectoryBytes(), reader: reader)
+        running.losses = readers?.map {
+            ReaderLoss(
+                id: $0.id, revisions: 0, isExact: $0.filter != nil && !step.compaction.dropsDamaged)
+        }
         guard first < running.end else { return running.answer(log.ledger) }
         estimate = running
         stage = .estimates
@@ -187,6 +195,9 @@ extension RunningEstimate {
         deadline = deadline ?? now.advanced(byNanoseconds: Self.pageNanoseconds)
         dropped.append(contentsOf: tally.dropped)
         (change, wholeEvents) = (change + bytes, wholeEvents + tally.wholeEvents)
+        for (offset, count) in tally.readerLosses.enumerated() {
+            losses?[offset].revisions += count
+        }
         guard let segment else { return }
         found.rows.append(
             .init(
@@ -198,6 +209,7 @@ extension RunningEstimate {
         var found = found
         found.next = end < last ? UInt64(end) : 0
         found.effect = CompactionEffect(change, wholeEvents: wholeEvents)
+        found.readers = losses?.filter { $0.revisions > 0 }
         do { found.drop = try dropPreview(ledger) } catch {
             return .refused(.damaged, detail: "The index of held events cannot be read: \(error)")
         }

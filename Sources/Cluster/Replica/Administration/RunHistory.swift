@@ -21,6 +21,10 @@ struct RunHistory {
     private struct EndedRun {
         let command: RunCommand
         var isAbandoned: Bool
+        /// Unlike an abandonment, a stop holds even if a COMPACT entry was on its way.
+        var isStopped: Bool = false
+
+        var isComplete: Bool { !isAbandoned && !isStopped }
     }
 
     /// A search from the newest run back to the schedule's last completed one, a segment at a time.
@@ -54,6 +58,8 @@ struct RunHistory {
                     if !runs.isEmpty { runs[runs.count - 1].isAbandoned = false }
                 case .abandoned(let index):
                     if index == lastStep, !runs.isEmpty { runs[runs.count - 1].isAbandoned = true }
+                case .stop:
+                    if !runs.isEmpty { runs[runs.count - 1].isStopped = true }
                 }
             }
             return runs
@@ -106,7 +112,7 @@ struct RunHistory {
         search.entries = (entries ?? []) + search.entries
         search.hasGaps = search.hasGaps || entries == nil
         let runs: [EndedRun] = search.runs(through: newest).filter { $0.command.index > since }
-        let isFound: Bool = runs.contains { !$0.isAbandoned && $0.command.counts(for: order) }
+        let isFound: Bool = runs.contains { $0.isComplete && $0.command.counts(for: order) }
         if firstIndex > max(since, LogIndex(1)), !isFound {
             (search.index, search.isWaiting) = (firstIndex.previous, false)
             self.search = search
@@ -124,7 +130,7 @@ struct RunHistory {
     private mutating func add(_ run: EndedRun, _ order: CompactionOrder) {
         let command: RunCommand = run.command
         let bound: Timestamp = command.order.timeBound(at: command.time)
-        if run.isAbandoned {
+        if !run.isComplete {
             guard command.isScheduled, command.counts(for: order) else { return }
             // The schedule waits a period before it tries again, and has only one first run.
             previous = PreviousRun(startedAt: command.time, timeBound: previous?.timeBound ?? bound)

@@ -54,9 +54,11 @@ struct ScheduledRuns {
         if seals { log.seal(&turn) }
         let order: CompactionOrder = order(schedule, sealsFirst: seals, log, turn)
         var record: [UInt8] = []
-        let details: String = "{\"policy\":\"\(order.policy.slug)\",\"schedule\":true}"
+        let details: String =
+            "{\"policy\":\"\(order.policy.slug)\",\"schedule\":true,"
+            + "\"setting\":\"\(schedule.order.policyText)\"}"
         RecordEncoder.appendAdministration(
-            action: "compactions/create", subject: "", details: Array(details.utf8),
+            action: CompactionOrder.startAction, subject: "", details: Array(details.utf8),
             application: "", writtenBy: "schedule", to: &record)
         let request = Identifier(
             high: RunHistory.requestPrefix, low: log.catalogue.lastIndex.next.value)

@@ -19,6 +19,8 @@ struct StepCompletion {
     /// The removed ranges, grouped by which readers may see them. They are determined by the step's
     /// input and output files, so any node of the agreeing majority can supply them.
     private let readers: RemovedRanges?
+    /// One agreeing node's figures. The bytes depend on which inputs that node has compressed.
+    private let removed: RemovedAmount?
 
     /// Returns nil unless at least `quorum` nodes report the same output digests and removed
     /// ranges.
@@ -31,6 +33,7 @@ struct StepCompletion {
             (self.open, self.outputs, self.removals) = (open, outputs, removals)
             let agreeing = reports.filter { $0.stage == .made(outputs, removals: removals) }
             readers = agreeing.compactMap(\.readers).first
+            removed = agreeing.compactMap(\.removed).first
             return
         }
         return nil
@@ -70,7 +73,8 @@ struct StepCompletion {
             RecordEncoder.decide(revision: Revision(1), salts: log.salts, at: offset, in: &body)
         }
         ControlPayload.compactDone(
-            compaction: open.index, outputs: outputs, isRecorded: removals != nil
+            compaction: open.index, outputs: outputs, isRecorded: removals != nil,
+            removed: open.compaction.isStepOfRun ? removed : nil
         ).append(to: &body)
         return log.propose(.compactDone, records: records.count, body: body, &turn)
     }

@@ -472,7 +472,8 @@ extension Archiver {
                 log.ledger.rules.version >= .v6 && part.open.isByAge
                 && part.readers.size <= RemovedRanges.stepLimit
             return CompactionReport(
-                compaction: part.open.index, stage: stage, readers: isListed ? part.readers : nil)
+                compaction: part.open.index, stage: stage, readers: isListed ? part.readers : nil,
+                removed: log.ledger.rules.version.recordsRunEnds ? part.tally.removed : nil)
         }
         let last = log.ledger.retention.compactedThrough
         guard last > .zero, log.catalogue.archive.compactedThrough >= last else { return nil }

@@ -34,14 +34,9 @@ extension Archiver {
                 index: run.index, policy: run.policy, outcome: .underWay,
                 startedAt: run.startedAt, segments: run.segmentCount, done: run.doneCount)
         } else if let last = retention.lastResult {
-            let outcome: CompactionStatus.Run.Outcome =
-                switch last.outcome {
-                case .completed: .completed
-                case .noMajority: .noMajority
-                case .stopped: .stopped
-                }
             status.run = .init(
-                index: last.run, policy: last.policy, outcome: outcome, startedAt: last.startedAt,
+                index: last.run, policy: last.policy, outcome: .init(last.outcome),
+                startedAt: last.startedAt,
                 segments: last.segmentCount, done: last.segmentCount)
         }
         if status.run?.index == compacting.figures.run { status.figures = compacting.figures.1 }
@@ -50,6 +45,7 @@ extension Archiver {
             status.effect = measurement.change.map { CompactionEffect($0, wholeEvents: events) }
             status.isMeasuring = !measurement.isOver
         }
+        status.removed = retention.account?.removed
         status.total = compacting.total
         switch compacting.parts.last?.phase {
         case nil: status.stage = .idle
@@ -64,6 +60,7 @@ extension Archiver {
         // Fetched files may hold events that were erased since.
         status.isSettled =
             compacting.isSettled && retention.open == nil && isSettled && !plan.hasFiles
+            && retention.unrecordedEnd == nil
         status.pendingErasures = UInt32(
             clamping: retention.erasures.pendingCount + retention.deletions.count)
         status.holds = UInt32(retention.holds.count)

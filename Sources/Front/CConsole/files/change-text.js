@@ -21,7 +21,8 @@ const ACTIONS = {
   "audit_events_fmp/erase": "Erased an event", "audit_events_fmp/remove": "Compacted", "audit_events_fmp/index": "Searched events",
   "audit_events_fmp/read": "Read an event", "audit_events_fmp/history": "Read an event", "events/replay": "Read a list of events", "events/export": "Exported events",
   "holds/create": "Placed a hold", "holds/delete": "Released a hold", "case_holds/create": "Placed a case hold", "case_holds/delete": "Released a case hold",
-  "compactions/create": "Started a compaction", "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
+  "compactions/create": "Started a compaction", "compactions/stop": "Stopped a compaction", "compactions/end": "Ended a compaction",
+  "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
   "retention/period": "Changed an application's retention period",
   "scripts/dismiss": "Dismissed a problem", "scripts/undismiss": "Undid a dismissal",
   "scripts/retire": "Stopped watching a job", "scripts/unretire": "Resumed watching a job", "alerts/update": "Changed the alert rules",
@@ -39,7 +40,7 @@ const ACTIONS = {
 /** @type {Record<string, string>} */
 const THINGS = { users: "a user", tokens: "a token", roles: "a role", applications: "an application", monitors: "a monitor", sinks: "a sink", targets: "a target", subscriptions: "a subscription" };
 /** @type {Record<string, string>} */
-const VERBS = { create: "Created", update: "Changed", delete: "Deleted", revoke: "Revoked", mute: "Muted", unmute: "Unmuted", test: "Tested", pause: "Paused", resume: "Resumed" };
+const VERBS = { create: "Created", update: "Changed", delete: "Deleted", revoke: "Revoked", mute: "Muted", unmute: "Unmuted", test: "Tested", pause: "Paused", resume: "Resumed", reset: "Reset" };
 /**
  * Clauses that follow "because".
  * @type {Record<string, string>}

@@ -1,7 +1,7 @@
 // The retention setting, and a single compaction.
 
 import { ask } from "./api.js";
-import { dataBytes, estimate, previewWarnings, runningWarning } from "./compaction-preview.js";
+import { dataBytes, estimate, freedBytes, previewWarnings, runningWarning } from "./compaction-preview.js";
 import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { checkbox, field, formDialog, notes, radios, select, showFields } from "./forms.js";
@@ -59,12 +59,16 @@ const readPolicy = (given) => (given.get("policy") === "latest" ? "latest" : `${
 
 /**
  * Ends a sentence that counts revisions.
- * @param {Row | null | undefined} effect @param {string} grows @param {string} shrinks
+ * @param {Row | null | undefined} effect @param {number} segments the bytes that the removal frees in them @param {number} expired @param {boolean} isPreview
  */
-function effectText(effect, grows, shrinks) {
+function effectText(effect, segments, expired, isPreview) {
   if (!effect) return ".";
-  const [events, bytes] = [effect.whole_events_gone, dataBytes(effect)];
-  return ` (${events ? `${plural(events, "event")} in all` : "all events remain"}). The data ${bytes > 0 ? grows : shrinks} ${size(Math.abs(bytes))}, not counting the space preallocated for new events.`;
+  const [frees, grows, shrinks] = isPreview ? ["would free about", "would grow by about", "would shrink by about"] : ["freed", "grew by", "shrank by"];
+  const [events, freed] = [effect.whole_events_gone, freedBytes(segments, expired, effect)];
+  const other = dataBytes(effect) + freed;
+  return ` (${events ? `${plural(events, "event")} in all` : "all events remain"}). `
+    + (freed < 0 ? `The segments ${grows} ${size(-freed)}. ` : `The removal ${frees} ${size(freed)}. `)
+    + `The data ${other > 0 ? grows : shrinks} ${size(Math.abs(other))} apart from that, through ${other > 0 ? "indexing" : "compression"} that is done anyway.`;
 }
 
 /**
@@ -76,7 +80,7 @@ async function dryRun(path, body, report, signal) {
   const removed = total.expired + total.compacted;
   return { removed, parts: [
     make("p", { id: "preview" }, make("b", null, `${removed ? `${removed.toLocaleString("en")} of ${plural(removed + total.kept, "revision")}` : "Nothing"} would be removed now`),
-      removed > 0 ? effectText(total.effect, "would grow by about", "would shrink by about") : "."),
+      removed > 0 ? effectText(total.effect, total.freed, total.expired, true) : "."),
     notes(await previewWarnings(body.policy, total, signal), "warn"),
     notes([removed > 0 && "Daybook saves a new revision each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too."], "soft")] };
@@ -122,7 +126,7 @@ function followRun(id, report, signal) {
       return false;
     }
     const { text, causes } = runResult(run, cluster.nodes);
-    update(run.state !== "completed" ? "bad" : unchecked.length ? "" : "good", text, [...causes, ...unchecked]);
+    update(!["completed", "cancelled"].includes(run.state) ? "bad" : unchecked.length || run.state === "cancelled" ? "" : "good", text, [...causes, ...unchecked]);
     return true;
   }, (message) => update("", "The compaction has begun, but its progress is not known.", [message]), signal);
 }
@@ -137,8 +141,11 @@ function runResult(run, nodes) {
   const clocks = took.filter((node) => node.compaction.clock_ahead_ms !== undefined).map(({ id, compaction: { clock_ahead_ms: ahead } }) => (
     `Node ${id} took no part: its clock was ${duration(Math.abs(ahead) / 1000)} ${ahead < 0 ? "behind" : "ahead"}.`));
   const effect = took.find((node) => node.compaction.effect)?.compaction.effect;
-  const ending = run.state === "completed" ? "is complete" : `did not complete (${run.state})`;
-  const removed = figures ? `: ${plural((figures.events_expired ?? 0) + figures.events_compacted, "revision")} removed${effectText(effect, "grew by", "shrank by")}`
+  const ending = run.state === "completed" ? "is complete" : run.state === "cancelled" ? "was stopped" : `did not complete (${run.state})`;
+  const expired = figures?.events_expired ?? 0;
+  const freed = run.bytes_freed ?? (figures ? figures.bytes_before - figures.bytes_after : 0);
+  const count = figures ? expired + figures.events_compacted : run.revisions_removed;
+  const removed = typeof count === "number" ? `: ${plural(count, "revision")} removed${effectText(effect, freed, expired, false)}`
     : ". No running node has figures of it. Settings > Changes lists the segments that it changed.";
   return { text: `The compaction of ${whole(run.started_at)}, which ${PURPOSES[run.policy] ?? "deletes old events"}, ${ending}${removed}`,
     causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };

@@ -28,7 +28,8 @@ async function act(sink, action) {
 function cells(reader, refresh) {
   const { name, kind, state, reason, behind, skipped, last_success_at: deliveredAt } = reader;
   const first = [make("b", null, name), isSink(reader) ? [`${kind} sink`, make("div", { class: "mono soft" }, reader.address)] : `subscription${reader.application && ` of ${reader.application}`}`,
-    behind.toLocaleString("en"), make("span", { class: "mono" }, reader.next_sequence)];
+    [behind.toLocaleString("en"), reader.oldest_unread_at && make("div", { class: "soft" }, `Unread since ${moment(reader.oldest_unread_at)}`)],
+    make("span", { class: "mono" }, reader.next_sequence)];
   if (!isSink(reader)) return [...first, reader.read_until ? "being read" : "not being read", ""];
   const button = (/** @type {"test" | "pause" | "resume"} */ action, /** @type {string} */ text) => (
     make("button", { "data-key": `${name} ${action === "test"}`, onclick: () => act(reader, action).then(refresh) }, text));
@@ -54,7 +55,7 @@ export function readersSection(signal) {
       gaps.push(`The ${member} could not be read. ${errorText(error)}`);
       return [];
     })))).flat().sort((a, b) => b.behind - a.behind);
-    const state = JSON.stringify([readers, gaps]);
+    const state = JSON.stringify([readers, gaps], (name, value) => (name === "oldest_unread_age_seconds" ? undefined : value));
     if (state !== shown) {
       replaceKeepingFocus(content, (readers.length > 0 || !gaps.length) && table(["Name", "Kind", "Behind", "Next sequence", "State", ""],
         readers.map((reader) => cells(reader, update)), "There is no sink and no subscription."), notes(gaps, "plain warn"));

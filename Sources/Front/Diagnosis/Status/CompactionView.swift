@@ -9,6 +9,7 @@ package struct CompactionView: StatusObject {
         package var startedAt: Timestamp = .init(microseconds: 0)
         package var segments: UInt64 = 0
         package var doneSegments: UInt64 = 0
+        package var removed: RemovedView = .init()
 
         package init() {}
 
@@ -19,6 +20,7 @@ package struct CompactionView: StatusObject {
             coder.member("started_at", &startedAt)
             coder.member("segments", &segments)
             coder.member("done_segments", &doneSegments)
+            removed.code(&coder)
         }
     }
 

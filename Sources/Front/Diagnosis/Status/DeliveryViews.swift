@@ -67,6 +67,8 @@ package struct SinkView: StatusObject {
     package var lastSuccessAt: Timestamp?
     package var lastError: String?
     package var lastErrorAt: Timestamp?
+    /// Only in the list of sinks.
+    package var unread: UnreadView = .init()
     /// Advice in the response to its creation.
     package var hint: String?
 
@@ -86,6 +88,7 @@ package struct SinkView: StatusObject {
         coder.optional("last_success_at", &lastSuccessAt)
         coder.optional("last_error", &lastError)
         coder.optional("last_error_at", &lastErrorAt)
+        unread.code(&coder)
         coder.optional("hint", &hint)
     }
 }

@@ -39,6 +39,9 @@ package enum CommandOutcomeResponse {
             return fail(
                 404, "not-found", "No such token.",
                 or: .judging([ParameterFault("id", .unknownID, "no such token")]))
+        case .unknownID where command.command.change == .stopCompaction:
+            let detail = "No compaction is under way. An erasure cannot be stopped."
+            return .problem(409, "no-compaction", detail, requestID)
         case .unknownID:
             return fail(
                 404, "not-found", "No event, or no hold, has this unique_id.",

@@ -255,6 +255,7 @@ private struct Operation {
                 ("from", "Daybook-Expired-Through"), ("from", "Daybook-May-Lack"),
                 ("history", "Daybook-May-Lack"), ("removals", "Daybook-Removals"),
                 ("fields", "Daybook-Fields"), ("from", "Daybook-Expired-In-Period"),
+                ("newest", "Daybook-From"),
             ]
             .filter { parameter, _ in route.query.contains { "\($0.name)" == parameter } }
             .map { _, header in (header, false) }
@@ -329,6 +330,7 @@ extension NativeParameter {
         switch kind {
         case .text: .text()
         case .time: .text(64)
+        case .moment: .either([.text(64), .integer(0...(.max >> 2))])
         case .flag: .flag
         case .number(let limit): .integer(0...limit)
         case .words(let words): .words(words)

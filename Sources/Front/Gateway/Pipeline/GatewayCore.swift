@@ -20,6 +20,8 @@ package struct GatewayCore {
     package private(set) var credentialID: TokenID?
     /// How the last request was validated, for example whether strict mode applied.
     package private(set) var handling: RequestHandling = .init()
+    /// What the last request keeps if it is planned again.
+    package private(set) var memo: RequestMemo = .init()
     private var authenticator: Authenticator = .init()
     /// A buffer for parsed parameters, reused across requests to avoid allocations.
     private var parameters: ParameterSet = .init()
@@ -137,6 +139,7 @@ package struct GatewayCore {
     ) -> (plan: RequestPlan, route: Route?) {
         credentialID = nil
         handling = RequestHandling()
+        memo = incoming.memo
         let head: HTTPHead = incoming.head
         if let file = console.answer(head, bytes) { return (.respond(file), nil) }
         if let response = refusalOfUnreadableDirectory(incoming, bytes) {
@@ -260,6 +263,7 @@ package struct GatewayCore {
         defer { swap(&request.parameters.set, &parameters) }
         try PathObject.requireReach(&request, bytes, state)
         let plan: RequestPlan = try route.handler(&request, bytes, state, &features)
+        memo = request.memo
         // Record the session's use. The compatible API does so after the handler, because there a
         // refused request does not count as a use.
         if !isNative, try sessionUses.mustWait(credential, at: time, state) {

@@ -53,6 +53,7 @@ package struct GatewayState {
     package var erasedThrough: LogIndex = .zero
     package var logEnd: Sequence = .zero
     package var logRules: LogRules = .v1
+    var unreadMarks: [SubscriptionID: UnreadMark] = [:]
     package var targetSite: TargetSite = .init()
     package var mailSite: MailSite = .init()
     package var hostSecrets: HostSecrets?

@@ -25,6 +25,7 @@ struct Request {
     var parameters: ParameterReader
     let hash: SHA256
     let randomBytes: () -> [UInt8]
+    var memo: RequestMemo
     private var drawnEntropy: Entropy?
     private var knownCommandID: Identifier?
 
@@ -44,6 +45,7 @@ struct Request {
         clientAddress = incoming.source.address
         isEncrypted = incoming.isEncrypted
         self.query = query
+        memo = incoming.memo
         self.hash = hash
         parameters = ParameterReader(route: route)
     }
@@ -120,6 +122,7 @@ package struct IncomingRequest {
     let randomBytes: () -> [UInt8]
     /// Whether the connection to this gateway uses TLS.
     package var isEncrypted: Bool = false
+    package var memo: RequestMemo = .init()
 
     package init(
         head: HTTPHead, body: Range<Int>, isOversized: Bool, id: String,

@@ -33,6 +33,10 @@ package enum ExchangeAction: Sendable {
     indirect case carryOut(RequestPlan)
     /// Plan the request again from its start.
     case planAgain
+    /// Keep this for the next time that the request is planned.
+    case remember(RequestMemo)
+    /// Keep these marks for later requests.
+    case noteUnread([SubscriptionID: UnreadMark])
     /// If the client asked to wait for a proof, run `then` once a signed checkpoint covers the
     /// event. If not, send the response `otherwise`.
     indirect case awaitSignature(of: Sequence, then: RequestPlan, otherwise: Response)

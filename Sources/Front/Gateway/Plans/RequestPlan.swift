@@ -53,5 +53,5 @@ package enum RequestPlan: Sendable {
     case ready(verbose: Bool)
     /// Respond with whether the node in this process votes and has caught up.
     case member
-    case metrics
+    case metrics(UnreadTimes)
 }

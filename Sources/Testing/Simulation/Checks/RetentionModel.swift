@@ -181,7 +181,7 @@ package struct RetentionModel {
     ) {
         switch payload {
         case .compact(let compaction): begin(compaction, at: header, rows: rows)
-        case .compactDone(let index, let outputs, _):
+        case .compactDone(let index, let outputs, _, _):
             guard let open, open.index == index, !open.isDone,
                 outputs.count == open.compaction.inputs.count
             else { return }

@@ -47,6 +47,10 @@ extension Refusal {
         case .unknownNotification: self = Self.fault("id", .unknownID, "no such notification")
         case .unknownSubscription:
             self = Self.fault("name", .unknownID, "no such subscription or sink")
+        case .skipsRemovals:
+            self = Self.fault(
+                "from", .notAllowed,
+                "a subscription with removals cannot move forward, because it would skip erasures")
         case .unknownMonitor: self = Self.fault("name", .unknownID, "no such monitor")
         case .unknownQuietTime: self = Self.fault("id", .unknownID, "no such quiet time")
         case .unknownTarget: self = Self.fault("name", .unknownID, "no such target")

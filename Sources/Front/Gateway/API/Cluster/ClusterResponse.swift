@@ -48,7 +48,7 @@ package enum ClusterResponse {
                 object.member("since", rules.since.value, to: &body)
                 object.member("already", wereSo && wasSo, to: &body)
             }
-        case .estimate(let estimate): return RetentionJSON.response(estimate)
+        case .estimate(let estimate): return RetentionJSON.response(estimate, state)
         case .holds(let page): return RetentionJSON.response(page)
         case .caseHolds(let rows): return CaseHoldJSON.response(rows)
         case .coverage(let page): return CaseHoldJSON.response(page, requestID: requestID)

@@ -88,7 +88,9 @@ package enum ClusterStatus {
         to view: inout ClusterView
     ) {
         view.access = AccessStatus.view(directory)
-        view.sinks = SinkJSON.views(directory.sinks, logEnd: Sequence(view.nextSequence), at: time)
+        view.sinks = directory.sinks.compactMap {
+            SinkJSON.view($0, logEnd: Sequence(view.nextSequence), at: time, targets, directory)
+        }
         view.missingHeartbeatTarget = targets.missingHeartbeat(directory)
         view.isClientSecretReadable = directory.provider.map {
             $0.clientSecret(key: targets.key) != nil

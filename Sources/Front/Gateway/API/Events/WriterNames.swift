@@ -122,16 +122,7 @@ package struct WriterNames {
     private mutating func place(of id: Range<Int>, application: Range<Int>, in bytes: Span<UInt8>)
         -> Range<Int>
     {
-        let key: Key
-        if let user = Writer.user(bytes, id) {
-            let isInScope = addresses?.sees(
-                String(decoding: bytes.copy(application), as: UTF8.self))
-            key = .user(user, isInScope: isInScope ?? false)
-        } else if let token = Writer.credential(bytes, id) {
-            key = .token(token)
-        } else {
-            return 0..<0
-        }
+        guard let key = key(of: id, application: application, in: bytes) else { return 0..<0 }
         if let known = places[key] { return known }
         let start = members.count
         let name = name(of: key)
@@ -141,6 +132,19 @@ package struct WriterNames {
         }
         places[key] = start..<members.count
         return start..<members.count
+    }
+
+    private func key(of id: Range<Int>, application: Range<Int>, in bytes: Span<UInt8>) -> Key? {
+        guard let user = Writer.user(bytes, id) else {
+            return Writer.credential(bytes, id).map(Key.token)
+        }
+        let isInScope = addresses?.sees(String(decoding: bytes.copy(application), as: UTF8.self))
+        return .user(user, isInScope: isInScope ?? false)
+    }
+
+    /// The name of the writer of a record that concerns the whole cluster.
+    func name(of id: Range<Int>, in bytes: Span<UInt8>) -> String? {
+        key(of: id, application: 0..<0, in: bytes).map(name(of:))
     }
 
     private func name(of key: Key) -> String {

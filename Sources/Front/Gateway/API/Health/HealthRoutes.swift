@@ -1,4 +1,5 @@
 import HTTPWire
+import Ledger
 
 /// Routes for probes, scrapers and tools. None needs a token.
 enum HealthRoutes {
@@ -35,7 +36,12 @@ enum HealthRoutes {
     static let metrics: Route = .init(
         [.get, .head], "/metrics", summary: "Read the metrics in the Prometheus text format",
         permission: nil, access: .open, response: .media("text/plain")
-    ) { _, _, _, _ throws(Refusal) in .metrics }
+    ) { _, _, state, _ throws(Refusal) in
+        .readLog(
+            UnreadSearch(Array(state.directory?.subscriptions ?? [])) { unread, _ in
+                .metrics(unread)
+            })
+    }
 
     /// The document is generated once for each loop, because anybody may ask for it.
     static let openAPI: Route = .init(

@@ -43,7 +43,10 @@ enum RemovalsParameter {
         if request.query.word("purpose") != nil { throw notAllowed("not together with purpose") }
         try requireRules(state)
         let namesLog = request.head.value("daybook-log", in: bytes)?.isEmpty == false
-        if plan.slice.from > .zero, !namesLog, state.directory?.backups.restoredAt != nil {
+        // A position that was found by its time is from this log.
+        if plan.slice.from > .zero, !namesLog, request.memo.start == nil,
+            state.directory?.backups.restoredAt != nil
+        {
             throw Refusal(
                 .otherLog,
                 "This log was restored, and the request does not say in Daybook-Log which log its "

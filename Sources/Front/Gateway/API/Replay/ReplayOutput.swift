@@ -75,7 +75,8 @@ struct ReplayOutput: Sendable {
         // With an id, an EventSource gets 204 when it reconnects.
         if !hasRows { announce(cursor, now: now, &actions) }
         let ending: [UInt8] = form.ending(
-            before: cursor.range.from, leftOut: cursor.leftOut, horizon: cursor.horizon)
+            before: cursor.range.from, isAtEnd: cursor.range.from >= cursor.logEnd,
+            leftOut: cursor.leftOut, horizon: cursor.horizon)
         send(ending, now: now, &actions)
     }
 

@@ -13,7 +13,7 @@ enum ReplayRoutes {
     static let replay: Route = .init(
         [.get, .head], "/v1/events", summary: "Stream events in sequence order",
         permission: ("events", "replay"),
-        query: EventSelection.parameters + [
+        query: [StartParameter.native] + EventSelection.parameters.dropFirst() + [
             .query(
                 "newest", .number(UInt64(UInt32.max)), "start with this many of the last events"),
             .query(
@@ -28,19 +28,20 @@ enum ReplayRoutes {
         ], options: [.streaming, .staleWithoutLeader],
         response: .media("application/x-ndjson") + .media("text/event-stream"), extraStatuses: [204]
     ) { request, bytes, state, _ throws(Refusal) in
-        .readLog(try plan(request, bytes, state))
+        try plan(request, bytes, state)
     }
 
     private static func plan(
         _ request: Request, _ bytes: Span<UInt8>, _ state: GatewayState
-    ) throws(Refusal) -> ReplayPlan {
+    ) throws(Refusal) -> RequestPlan {
         let query: NativeQuery = request.query
         let credential: Credential = request.credential
         var faults: [ParameterFault] = []
         var form: StreamForm = form(request, bytes, &faults)
         let (lastEvent, resumedAt): (Sequence?, Timestamp?) = lastEventID(
             request.head, bytes, &faults)
-        let from: Sequence = lastEvent?.advanced(by: 1) ?? query.sequence("from", &faults) ?? .zero
+        let start = lastEvent == nil ? StartParameter(inQueryOf: request, &faults, state) : nil
+        let from: Sequence = lastEvent?.advanced(by: 1) ?? start?.sequence ?? .zero
         let until: Sequence? = query.sequence("until", &faults)
         let times: TimeReading = state.times(of: credential.application)
         var filter: EventFilter = EventSelection.filter(query, times, &faults)
@@ -72,12 +73,13 @@ enum ReplayRoutes {
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         slice.export.includesRemoved = includesRemoved
         slice.fields = form.fields ?? .all
+        form.foundStart = request.memo.start?.sequence
         form.omitsNames = !slice.fields.contains(.writtenByName)
         let plan = ReplayPlan(
             access: access, slice: slice, newest: lastEvent == nil ? newest : nil, form: form,
             follow: follow, stale: stale, after: after, lastEvent: lastEvent)
         if filter.wantsRemovals { try RemovalsParameter.validate(plan, request, bytes, state) }
-        return plan
+        return start?.search ?? .readLog(plan)
     }
 
     private static func form(

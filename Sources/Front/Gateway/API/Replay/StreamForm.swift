@@ -38,6 +38,8 @@ package struct StreamForm: Sendable {
     var query: RequestedQuery?
     /// The first sequence after an export's `as_of`; nil without that parameter.
     var pastEnd: Sequence?
+    /// The sequence for a time in `from`.
+    var foundStart: Sequence?
     private var content = Content.rows
     /// Not in `content`, where it could not be changed in place: it holds megabytes.
     private var archive: ProofArchive?
@@ -112,6 +114,7 @@ package struct StreamForm: Sendable {
         case .rows:
             return [("Cache-Control", "no-store"), ("X-Accel-Buffering", "no")]
                 + FieldsParameter.headers(of: fields)
+                + (foundStart.map { [("Daybook-From", "\($0.value)")] } ?? [])
                 + (hasClosingRow ? [("Daybook-Closing-Row", "true")] : [])
         case .page: return [("Cache-Control", "no-store")]
         case .export(let export): format = export.format.rawValue
@@ -150,12 +153,14 @@ package struct StreamForm: Sendable {
     /// The trailer after the last row. The log was scanned up to `place`. `leftOut`: as in
     /// `ExportRun`.
     package mutating func ending(
-        before place: Sequence, leftOut: LeftOut? = nil, horizon: ExpiryHorizon? = nil
+        before place: Sequence, isAtEnd: Bool = true, leftOut: LeftOut? = nil,
+        horizon: ExpiryHorizon? = nil
     ) -> [UInt8] {
         var output: [UInt8] = []
         switch content {
         case .rows: if hasClosingRow { output += "{\"replay\":\"complete\"}\n".utf8 }
-        case .page(var page): page.finish(before: place, horizon: horizon, &output)
+        case .page(var page):
+            page.finish(before: place, isAtEnd: isAtEnd, horizon: horizon, &output)
         case .export(var export):
             export.report(leftOut)
             export.finish(&output)

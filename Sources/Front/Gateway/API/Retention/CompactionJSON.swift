@@ -19,6 +19,8 @@ enum CompactionJSON {
             var run = CompactionView.Run()
             (run.id, run.policy, run.state) = ($0.index.value, "\($0.policy.slug)", $0.outcome.slug)
             (run.startedAt, run.segments, run.doneSegments) = ($0.startedAt, $0.segments, $0.done)
+            run.removed.revisions = status.removed?.revisions
+            run.removed.freedBytes = status.removed?.freedBytes
             return run
         }
         view.doneThrough = status.doneThrough.value

@@ -16,7 +16,7 @@ struct CompactionWarnings: BufferedReader {
     /// Subscriptions that are named. The others are counted.
     private static let namedLimit: Int = 20
     private static let consequence: String =
-        "will miss the unread events that this compaction removes"
+        "would miss any unread revisions that this compaction removes"
     private static let ageNote: String =
         "an event's age counts from when Daybook recorded it, not from when it started. So imported "
         + "history stays for the whole period after its import. To delete it sooner, erase it by date"
@@ -43,23 +43,19 @@ struct CompactionWarnings: BufferedReader {
             ])
         }
         policy = order.policy
-        let rows = (state.directory?.subscriptions ?? []).sorted {
-            ($0.application, $0.name) < ($1.application, $1.name)
-        }
-        func mayList(_ permission: Route.Permission) -> Bool {
-            (try? Authorization.authorize(request.credential.authority, permission)) != nil
-                && (try? request.credential.reach(to: permission, state))?.coversAll == true
-        }
         var faults: [ParameterFault] = []
         bytes = (
             request.query.sequence("rewritten_bytes", &faults)?.value ?? 0,
             request.query.sequence("freed_bytes", &faults)?.value ?? 0
         )
+        let isCounted = request.query.flag("counted", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
-        let book = mayList(("compactions", "create")) ? state.directory?.backups : nil
+        let book =
+            request.reachesAll(("compactions", "create"), state) ? state.directory?.backups : nil
         backups = book.map { BackupStatus.view($0, now: request.time.wall) }
-        sinks = mayList(("sinks", "index")) ? rows.filter { $0.sink != nil } : nil
-        subscriptions = mayList(("cluster", "subscriptions")) ? rows.filter { $0.sink == nil } : nil
+        let readers = ListedReaders(request, state)
+        sinks = readers.sinks.map { isCounted ? [] : $0 }
+        subscriptions = readers.subscriptions.map { isCounted ? [] : $0 }
         unread =
             ((sinks ?? []) + (subscriptions ?? [])).map(\.position).reduce(
                 state.logEnd, min)..<state.logEnd

@@ -28,6 +28,7 @@ enum RetentionJSON {
                         .required("events_kept", .integer()),
                     ] + CompactionJSON.figures))), .required("next", .nullable(.integer())),
         .optional("effect", .of(CompactionEffectView.self)),
+        .optional("readers", .array(.of(ReaderLossView.self))),
         .optional("events_dropped", .integer()),
         .optional(
             "dropped_sequences",
@@ -79,7 +80,7 @@ enum RetentionJSON {
     }
 
     /// A page of what a compaction would do.
-    static func response(_ estimate: CompactionEstimate) -> Response {
+    static func response(_ estimate: CompactionEstimate, _ state: GatewayState) -> Response {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("dry_run", true, to: &body)
@@ -98,6 +99,10 @@ enum RetentionJSON {
         if let effect = estimate.effect {
             object.name("effect", to: &body)
             CompactionJSON.effectView(effect).appendJSON(to: &body)
+        }
+        if let losses = estimate.readers {
+            object.name("readers", to: &body)
+            losses.compactMap { ListedReaders.view($0, state) }.appendJSON(to: &body)
         }
         if let drop = estimate.drop {
             drop.events.append(in: &object, to: &body)

@@ -1,10 +1,13 @@
+import Diagnosis
 import HTTPWire
 import PeerWire
 import Records
 
 /// Routes for compactions and for legal holds, which protect events from compaction and erasure.
 enum RetentionRoutes {
-    static let all: [Route] = [compact, warnings, listHolds, addHold, removeHold]
+    static let all: [Route] = [
+        compact, listCompactions, stopCompaction, warnings, listHolds, addHold, removeHold,
+    ]
 
     static let compact: Route = .init(
         [.post], "/v1/compactions", summary: "Start a compaction, or estimate what it would remove",
@@ -18,12 +21,40 @@ enum RetentionRoutes {
         let asked = try CompactionRequest(
             &request.parameters, bytes, rules: state.logRules)
         if asked.isDryRun {
-            return .cluster(.estimate(asked.order, from: asked.from), author: request.credential.id)
+            return ListedReaders.preview(asked.order, from: asked.from, request, state)
         }
         return .command(
             request.command(
-                .compact(asked.order), auditedAs: "compactions/create", subject: "",
+                .compact(asked.order), auditedAs: CompactionOrder.startAction, subject: "",
                 details: AuditRecord.details(["policy": asked.policy]), bytes))
+    }
+
+    static let listCompactions: Route = .init(
+        [.get, .head], "/v1/compactions", summary: "List the compactions, the newest first",
+        permission: ("compactions", "index"),
+        query: [
+            .query(
+                "limit", .number(CompactionList.runLimit), "the most runs to return; 100 by default"
+            ),
+            .sequence("before", "the `next` of the previous page"),
+        ], response: .json(.of(CompactionListView.self))
+    ) { request, _, _, _ throws(Refusal) in .readLog(try CompactionList(request)) }
+
+    static let stopCompaction: Route = .init(
+        [.post], "/v1/compactions/stop", summary: "Stop the compaction that is under way",
+        permission: ("compactions", "create"), response: .json(.of(CompactionView.Run.self))
+    ) { request, bytes, state, _ throws(Refusal) in
+        guard state.logRules.recordsRunEnds else {
+            throw Refusal(
+                unfinishedUpgrade: "Stopping a compaction needs `daybook upgrade finish` first.")
+        }
+        // The leader sends its status before its reply.
+        let result = RequestPlan.withStatus(showsAddresses: false) {
+            .json(($0.compaction?.run ?? CompactionView.Run()).json)
+        }
+        return .command(
+            request.command(
+                .stopCompaction, auditedAs: "compactions/stop", subject: "", bytes, then: result))
     }
 
     static let warnings: Route = .init(
@@ -34,6 +65,7 @@ enum RetentionRoutes {
             .sequence(
                 "rewritten_bytes", "the preview's bytes_after of the segments that lose revisions"),
             .sequence("freed_bytes", "the bytes by which the data would shrink"),
+            .query("counted", .flag, "leave out the readers for which the preview has counts"),
         ],
         response: .json(CompactionWarnings.schema)
     ) { request, _, state, _ throws(Refusal) in

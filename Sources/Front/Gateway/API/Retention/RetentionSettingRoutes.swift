@@ -26,8 +26,7 @@ enum RetentionSettingRoutes {
         let asked = try RetentionSettingRequest(
             &request.parameters, bytes, state)
         guard asked.isConfirmed else {
-            return .cluster(
-                .estimate(asked.setting.order, from: asked.from), author: request.credential.id)
+            return ListedReaders.preview(asked.setting.order, from: asked.from, request, state)
         }
         return .command(
             request.command(

@@ -33,6 +33,17 @@ enum AsOfParameter {
         }
     }
 
+    /// Refuses a time in the future. A client's clock may be a minute ahead.
+    static func refuseFuture(_ time: Timestamp, in parameter: String, now: Timestamp)
+        throws(Refusal)
+    {
+        guard time > now.advanced(byMicroseconds: 60_000_000) else { return }
+        let detail =
+            "this time is in the future. It was read as \(RFC3339.text(time)), and it is now "
+            + RFC3339.text(now)
+        throw Refusal.judging([ParameterFault(parameter, .notAllowed, detail)])
+    }
+
     /// Older gateways ignore the parameter, so clients look for this header. `end` is the first
     /// sequence that the read does not see, or nil without the parameter.
     static func headers(end: Sequence?) -> [(StaticString, String)] {

@@ -19,9 +19,6 @@ extension RewindableReader {
 
 /// Finds where the log ended at a past moment, and then starts the reader that needs it.
 struct MomentSearch<Reader: RewindableReader>: BufferedReader {
-    /// A client's clock may be this far ahead. A later time is refused.
-    private static var clockToleranceMicroseconds: Int { 60_000_000 }
-
     private let moment: PastMoment
     private(set) var reader: Reader
     private var next: Sequence = .zero
@@ -53,12 +50,10 @@ struct MomentSearch<Reader: RewindableReader>: BufferedReader {
     /// Asks for the first record after a time. A sequence needs only the log's end, which the reply
     /// to an empty slice has too.
     private var question: SliceRequest {
-        var request = SliceRequest(
-            from: next, until: next, form: .moments, byteLimit: GatewayLimits.pageBytes,
-            filter: EventFilter())
-        (request.matchLimit, request.filter.resources) = (1, .all)
-        if case .time(let period) = moment {
-            request.until = nil
+        var request = SliceRequest.firstRecord(from: next, recordedSince: nil)
+        switch moment {
+        case .sequence: request.until = next
+        case .time(let period):
             request.filter.recordedSince = period.upperBound.advanced(byMicroseconds: 1)
         }
         return request
@@ -79,12 +74,7 @@ struct MomentSearch<Reader: RewindableReader>: BufferedReader {
             if let later = slice.places.first { return later.sequence }
             next = max(next, slice.head.next)
             guard next >= logEnd else { return nil }
-            guard period.lowerBound <= now.advanced(byMicroseconds: Self.clockToleranceMicroseconds)
-            else {
-                throw Self.refusal(
-                    "this time is in the future. It was read as "
-                        + "\(RFC3339.text(period.lowerBound)), and it is now \(RFC3339.text(now))")
-            }
+            try AsOfParameter.refuseFuture(period.lowerBound, in: "as_of", now: now)
             return logEnd
         }
     }

@@ -8,19 +8,20 @@ enum SinkJSON {
     static let schema: Schema = .of(SinkView.self)
     static let listSchema: Schema = .object([.required("sinks", .array(schema))])
 
-    static func list(_ sinks: [SubscriptionRow], logEnd: Sequence, at time: Timestamp) -> [UInt8] {
+    static func list(
+        _ sinks: [SubscriptionRow], _ unread: UnreadTimes, at time: Timestamp, _ state: GatewayState
+    ) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
         object.name("sinks", to: &output)
-        views(sinks, logEnd: logEnd, at: time).appendJSON(to: &output)
+        let views: [SinkView] = sinks.compactMap { row in
+            var view = view(row, logEnd: state.logEnd, at: time, state.targetSite, state.directory)
+            view?.unread = unread.view(of: row)
+            return view
+        }
+        views.appendJSON(to: &output)
         object.close(to: &output)
         return output
-    }
-
-    static func views(_ sinks: [SubscriptionRow], logEnd: Sequence, at time: Timestamp)
-        -> [SinkView]
-    {
-        sinks.compactMap { view($0, logEnd: logEnd, at: time) }
     }
 
     static func state(of row: SubscriptionRow, _ sink: Sink, at time: Timestamp) -> String {
@@ -33,18 +34,10 @@ enum SinkJSON {
         sink.history.health.isFailing ? sink.history.health.lastError : sink.trouble
     }
 
-    static func append(
-        _ row: SubscriptionRow, logEnd: Sequence, hint: String? = nil, at time: Timestamp,
-        to output: inout [UInt8]
-    ) {
-        var shown = view(row, logEnd: logEnd, at: time)
-        shown?.hint = hint
-        shown?.appendJSON(to: &output)
-    }
-
-    private static func view(_ row: SubscriptionRow, logEnd: Sequence, at time: Timestamp)
-        -> SinkView?
-    {
+    static func view(
+        _ row: SubscriptionRow, logEnd: Sequence, at time: Timestamp, _ site: TargetSite,
+        _ directory: Directory?
+    ) -> SinkView? {
         guard let sink = row.sink else { return nil }
         var view = SinkView()
         (view.name, view.settings) = (row.name, settings(of: row))
@@ -52,6 +45,9 @@ enum SinkJSON {
         (view.nextSequence, view.behind) = (row.position.value, row.behind(logEnd))
         view.state = state(of: row, sink, at: time)
         view.reason = sink.pause ?? failure(of: sink) ?? ""
+        if view.state == "waiting" {
+            view.reason = site.waitReason(of: row.name, sink.kind, directory)
+        }
         (view.skipped, view.resending) = (sink.history.skippedCount, sink.history.resendingCount)
         let health = sink.history.health
         if health.lastSuccessAt != .absent { view.lastSuccessAt = health.lastSuccessAt }

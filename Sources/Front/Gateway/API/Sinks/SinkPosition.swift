@@ -8,10 +8,12 @@ enum SinkPosition {
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         var faults: [ParameterFault] = []
-        let from: Sequence? = request.query.sequence("from", &faults)
+        let start = StartParameter(inQueryOf: request, &faults, state)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
+        if let search = start.search { return search }
         // A rewind would pass over the restart row, after which the sink begins at 0 anyway.
-        guard let from, from > .zero || row.sink?.pause != SinkPause.restored else {
+        guard let from = start.sequence, from > .zero || row.sink?.pause != SinkPause.restored
+        else {
             return SinkChangeRequest(.pauseSink(row.id, false), auditedAs: "sinks/resume")
                 .plan(for: row.name, &request, bytes)
         }
@@ -28,7 +30,7 @@ enum SinkPosition {
         object.close(to: &details)
         let change: DirectoryChange = .changeSink(row.id, .resume(from: from))
         return SinkChangeRequest(change, auditedAs: "sinks/resume", details: details)
-            .plan(for: row.name, &request, bytes)
+            .plan(for: row.name, &request, bytes, hint: start.position?.hint)
     }
 
     /// Resends each skipped range that overlaps the requested one.

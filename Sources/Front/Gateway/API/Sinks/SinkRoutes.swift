@@ -24,7 +24,9 @@ enum SinkRoutes {
     ) { request, _, state, _ throws(Refusal) in
         try requireOwners(state)
         let sinks: [SubscriptionRow] = state.directory?.sinks ?? []
-        return .respond(.json(SinkJSON.list(sinks, logEnd: state.logEnd, at: request.time.wall)))
+        let now = request.time.wall
+        return .readLog(
+            UnreadSearch(sinks) { .respond(.json(SinkJSON.list(sinks, $0, at: now, $1))) })
     }
 
     static let delete: Route = .init(
@@ -48,7 +50,11 @@ enum SinkRoutes {
     static let resume: Route = .init(
         [.post], "/v1/sinks/{name}/resume", summary: "Resume delivery to a sink",
         permission: ("sinks", "update"),
-        query: [name, .sequence("from", "the sequence to resume at; by default where it stopped")],
+        query: [
+            name,
+            .query(
+                "from", .moment, "the sequence or time to resume at; by default where it stopped"),
+        ],
         response: .json(SinkJSON.schema), handler: withSink(SinkPosition.resume))
 
     static let update: Route = .init(
@@ -91,7 +97,7 @@ enum SinkRoutes {
     }
     private static let createParameters: [RouteParameter] =
         [.required(.name, .slug), .required(.kind, .slug), address]
-        + SubscriptionFilter.parameters + [.optional(.from, .integer)] + options
+        + SubscriptionFilter.parameters + [.optional(.from, .moment)] + options
     private static let skippedRange: [NativeParameter] = [
         name, .sequence("from", "the first sequence"),
         .sequence("until", "the sequence to stop at, itself excluded"),

@@ -15,12 +15,14 @@ enum SinkSettings {
         let existing: SubscriptionRow? = state.directory?.sink(name)
         let filter = SubscriptionFilter(
             &request, bytes, application: Sink.application, existing: existing, state)
-        let from: Sequence? = SubscriptionCreation.start(&request.parameters, bytes)
+        let start = StartParameter(inBodyOf: &request, bytes, state)
+        let from: Sequence? = start.sequence
         if let existing, !(existing.hasSettings(of: sink) && filter.isThat(of: existing)) {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
         try request.parameters.validateInDeclaredOrder()
         try validateRemovals(of: sink, request, state)
+        if let search = start.search { return search }
         if let existing {
             let hint = StartHint.text(existing: existing, from: from)
             return .subscription(name, of: Sink.application, hint: hint)
@@ -35,7 +37,7 @@ enum SinkSettings {
         var recorded = row
         recorded.sink?.address = Sink.recorded(address: sink.address)
         SinkJSON.append(settingsOf: recorded, to: &details)
-        let hint = StartHint.text(new: row, now: request.time.wall, state)
+        let hint = start.position?.hint ?? StartHint.text(new: row, now: request.time.wall, state)
         return SinkChangeRequest(
             .createSubscription(row), auditedAs: "sinks/create", details: details
         )

@@ -15,9 +15,11 @@ package struct EventPage: Sendable {
         .required("events", .array(.either([EventJSON.schema, RemovalsParameter.rowSchema]))),
         .optional("sequence", .integer()),
         .optional("expired", ExpiryHorizon.schema), .required("lease", .hexadecimal(32)),
+        .required("generation", .integer()), .required("caught_up", .flag),
     ])
 
     let reader: Identifier
+    private let generation: RowGeneration
     let size: Int
     /// Nanoseconds for which events are looked for among many others.
     private static let searchNanoseconds: UInt64 = 2_000_000_000
@@ -29,8 +31,12 @@ package struct EventPage: Sendable {
     /// The sequence of the first event that had no room.
     private var next: UInt64?
 
-    init(reader: Identifier, size: Int, waiting nanoseconds: UInt64, now: Instant) {
+    init(
+        reader: Identifier, generation: RowGeneration, size: Int, waiting nanoseconds: UInt64,
+        now: Instant
+    ) {
         self.reader = reader
+        self.generation = generation
         self.size = size
         waitsUntil = now.advanced(byNanoseconds: nanoseconds)
         searchesUntil = max(waitsUntil, now.advanced(byNanoseconds: Self.searchNanoseconds))
@@ -66,10 +72,12 @@ package struct EventPage: Sendable {
 
     /// Appends the end. Everything in front of `place` was looked at, unless an event had no room.
     mutating func finish(
-        before place: Sequence, horizon: ExpiryHorizon? = nil, _ output: inout [UInt8]
+        before place: Sequence, isAtEnd: Bool, horizon: ExpiryHorizon? = nil,
+        _ output: inout [UInt8]
     ) {
         begin(&output)
         JSONWriter.appendRaw("\n],", to: &output)
+        let isCaughtUp = isAtEnd && next == nil
         let next = next ?? place.value
         if next > 0 {
             JSONWriter.appendRaw("\"sequence\":", to: &output)
@@ -83,6 +91,11 @@ package struct EventPage: Sendable {
         }
         JSONWriter.appendRaw("\"lease\":\"", to: &output)
         reader.appendHex(to: &output)
-        JSONWriter.appendRaw("\"}\n", to: &output)
+        output += "\",\"generation\":\(generation.number),\"caught_up\":\(isCaughtUp)}\n".utf8
     }
+}
+
+extension RowGeneration {
+    /// A subscription's `generation` in the API.
+    var number: Int64 { createdAt.microseconds }
 }

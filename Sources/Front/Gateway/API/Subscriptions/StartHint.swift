@@ -7,7 +7,7 @@ enum StartHint {
         guard let from, from != row.position else { return nil }
         let remedy =
             row.sink == nil
-            ? "delete it and create it again"
+            ? "run `daybook subscription reset \(row.name) --from \(from)`"
             : "run `daybook sink resume \(row.name) --from \(from)`"
         return "it exists already, and stays at sequence \(row.position). To move it, \(remedy)"
     }
@@ -25,7 +25,7 @@ enum StartHint {
         guard includesPast else { return nil }
         let remedy =
             row.sink == nil
-            ? "delete it and create it again with `from` 0"
+            ? "run `daybook subscription reset \(row.name) --from 0`"
             : "run `daybook sink resume \(row.name) --from 0`"
         return "it gets only events that are recorded from now on. For earlier ones, \(remedy)"
     }

@@ -16,13 +16,15 @@ enum SubscriptionCreation {
         if let existing { try request.reach(state).require(.subscription(existing)) }
         let filter = SubscriptionFilter(
             &request, bytes, application: credential.application, existing: existing, state)
-        let from: Sequence? = start(&request.parameters, bytes)
+        let start = StartParameter(inBodyOf: &request, bytes, state)
+        let from: Sequence? = start.sequence
         let wantsRemovals = request.parameters.flag(.removals) ?? false
         if let existing, !filter.isThat(of: existing) || existing.wantsRemovals != wantsRemovals {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
         try request.parameters.validateInDeclaredOrder()
         if wantsRemovals { try RemovalsParameter.requireRules(state) }
+        if let search = start.search { return search }
         if let existing {
             let hint = StartHint.text(existing: existing, from: from)
             return .subscription(name, of: credential.application, hint: hint)
@@ -40,7 +42,7 @@ enum SubscriptionCreation {
         }
         var details: [UInt8] = []
         SubscriptionJSON.append(conditionsOf: row, to: &details)
-        let hint = StartHint.text(new: row, now: request.time.wall, state)
+        let hint = start.position?.hint ?? StartHint.text(new: row, now: request.time.wall, state)
         return .command(
             request.command(
                 .directory(.createSubscription(row)), auditedAs: "subscriptions/create",
@@ -57,12 +59,5 @@ enum SubscriptionCreation {
             parameters.fault(.name, .notAllowed, "lower-case letters, digits and hyphens")
         }
         return name
-    }
-
-    /// The parameter `from`; nil to start at the end of the log.
-    static func start(_ parameters: inout ParameterReader, _ bytes: Span<UInt8>) -> Sequence? {
-        parameters.number(.from, in: 0...Int64(Sequence.greatest.value), bytes).map {
-            Sequence(UInt64($0))
-        }
     }
 }

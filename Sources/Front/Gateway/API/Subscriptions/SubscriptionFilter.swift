@@ -1,5 +1,6 @@
 import Bytes
 import ExportFormat
+import Ledger
 import PeerWire
 import Queries
 package import Records
@@ -76,6 +77,19 @@ package struct SubscriptionFilter {
         }
         filter.require(query.expression)
         filter.wantsRemovals = row.wantsRemovals
+        return filter
+    }
+
+    /// The revisions that the row's reader gets; nil if its conditions cannot be parsed.
+    static func revisions(of row: SubscriptionRow, _ state: GatewayState) -> EventFilter? {
+        guard var filter = try? filter(of: row, state) else { return nil }
+        filter.wantsRemovals = false
+        filter.reach = EventReach(
+            auditEvents: row.reach, administration: row.reach,
+            of: state.directory?.application(row.application))
+        if row.sink?.options.contains(.administration) == true {
+            filter.resources = .allAdministration
+        }
         return filter
     }
 

@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Queries
 import Records
@@ -11,12 +12,14 @@ enum SubscriptionJSON {
         .required("reach", .reach), .required("made_by", .text()), .required("created_at", .time),
         .required("next_sequence", .integer()), .optional("read_until", .time),
         .optional("behind", .integer()), .optional("removals", .constant(true)),
+        .optional("oldest_unread_at", .nullable(.time)),
+        .optional("oldest_unread_age_seconds", .integer()),
     ])
 
     static let listSchema: Schema = .object([.required("subscriptions", .array(schema))])
 
     static func list(
-        _ rows: [SubscriptionRow], logEnd: Sequence? = nil, at time: Timestamp
+        _ rows: [SubscriptionRow], _ unread: UnreadTimes, logEnd: Sequence?, at time: Timestamp
     ) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
@@ -24,7 +27,7 @@ enum SubscriptionJSON {
         var array = JSONArrayWriter(to: &output)
         for row in rows {
             array.element(to: &output)
-            append(row, logEnd: logEnd, at: time, to: &output)
+            append(row, logEnd: logEnd, unread: unread.view(of: row), at: time, to: &output)
         }
         array.close(to: &output)
         object.close(to: &output)
@@ -33,7 +36,8 @@ enum SubscriptionJSON {
 
     /// With `logEnd` the object has `behind`, which only administrators see.
     static func append(
-        _ row: SubscriptionRow, logEnd: Sequence? = nil, hint: String? = nil, at time: Timestamp,
+        _ row: SubscriptionRow, logEnd: Sequence? = nil, unread: UnreadView = .init(),
+        hint: String? = nil, at time: Timestamp,
         to output: inout [UInt8]
     ) {
         var object = JSONObjectWriter(to: &output)
@@ -53,6 +57,11 @@ enum SubscriptionJSON {
         if let logEnd { object.member("behind", row.behind(logEnd), to: &output) }
         if let end = row.readUntil(at: time) {
             object.member("read_until", RFC3339.text(end), to: &output)
+        }
+        if let time = unread.oldestAt, let age = unread.ageSeconds {
+            object.name("oldest_unread_at", to: &output)
+            time.appendJSON(to: &output)
+            object.member("oldest_unread_age_seconds", age, to: &output)
         }
         object.close(to: &output)
     }

@@ -14,7 +14,7 @@ enum SubscriptionReading {
         _ row: SubscriptionRow, _ request: Request, _ state: GatewayState,
         _ uses: inout WaitingSubscriptionUses
     ) throws(Refusal) -> RequestPlan {
-        let page: EventPage = try requestedPage(request, state)
+        let page: EventPage = try requestedPage(of: row, request, state)
         if !row.wantsRemovals {
             try RemovalsParameter.refuse(
                 in: request.query, "the subscription was created without it")
@@ -25,11 +25,7 @@ enum SubscriptionReading {
         do throws(SubscriptionFilter.StoredConditionError) {
             filter = try SubscriptionFilter.filter(of: row, state)
         } catch {
-            return request.problem(
-                409, "subscription-unreadable",
-                "No events are returned, because \(error.message). Check the application's time "
-                    + "zone and order of dates, or delete the subscription and create it again "
-                    + "from its `next_sequence`.")
+            return unreadable(error.message, request)
         }
         let use: LeaseChange = row.lease.change(.hold, by: page.reader)
         guard row.reader == page.reader else {
@@ -47,6 +43,14 @@ enum SubscriptionReading {
                 stale: false, after: nil, copyBeganAt: row.copyBeganAt))
     }
 
+    static func unreadable(_ cause: String, _ request: Request) -> RequestPlan {
+        request.problem(
+            409, "subscription-unreadable",
+            "No events are returned, because \(cause). Check the application's time "
+                + "zone and order of dates, or delete the subscription and create it again "
+                + "from its `next_sequence`.")
+    }
+
     static func acknowledge(
         _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState,
@@ -60,8 +64,18 @@ enum SubscriptionReading {
         if last == nil {
             request.parameters.fault(.sequence, .missing, "that of the page, or of an event in it")
         }
+        let generation = request.parameters.number(.generation, in: 0...Int64.max, bytes)
         try request.parameters.validateInDeclaredOrder()
-        guard let reader, let last, row.reader == reader else { return inUse(row, request) }
+        if let generation, generation != row.generation.number {
+            return request.problem(
+                409, "subscription-reset", "It was reset after that page. Read the next page.")
+        }
+        // While the request waits, a reset may come, and the reader may claim its lease again.
+        let arrival = request.memo.generation ?? row.generation
+        request.memo.generation = arrival
+        guard let reader, let last, row.reader == reader, arrival == row.generation else {
+            return inUse(row, request)
+        }
         let position = Sequence(UInt64(last) + 1)
         guard position > row.position else { return .subscription(row.name, of: row.application) }
         if let check = PositionCheck.plan(for: position, parameter: "sequence", state) {
@@ -72,7 +86,7 @@ enum SubscriptionReading {
 
     /// An empty page as `lease`, `limit` and `wait` ask for it.
     private static func requestedPage(
-        _ request: Request, _ state: GatewayState
+        of row: SubscriptionRow, _ request: Request, _ state: GatewayState
     ) throws(Refusal) -> EventPage {
         var faults: [ParameterFault] = []
         let lease: String? = request.query.word("lease")
@@ -90,7 +104,8 @@ enum SubscriptionReading {
         }
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         return EventPage(
-            reader: reader ?? newReader(request, state), size: size ?? EventPage.largestSize,
+            reader: reader ?? newReader(request, state), generation: row.generation,
+            size: size ?? EventPage.largestSize,
             waiting: seconds * 1_000_000_000, now: request.time.now)
     }
 

@@ -1,3 +1,4 @@
+import Diagnosis
 import Ledger
 package import Records
 
@@ -19,7 +20,10 @@ package enum SubscriptionResponse {
         if row.sink == nil {
             SubscriptionJSON.append(row, hint: hint, at: time, to: &body)
         } else {
-            SinkJSON.append(row, logEnd: state.logEnd, hint: hint, at: time, to: &body)
+            var view = SinkJSON.view(
+                row, logEnd: state.logEnd, at: time, state.targetSite, state.directory)
+            view?.hint = hint
+            view?.appendJSON(to: &body)
         }
         return .json(body)
     }

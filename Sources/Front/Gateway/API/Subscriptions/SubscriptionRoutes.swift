@@ -4,14 +4,14 @@ import Records
 
 /// Routes of subscriptions: the log remembers which events a reader has acknowledged.
 enum SubscriptionRoutes {
-    static let all: [Route] = [create, index, delete, read, acknowledge, indexAll]
+    static let all: [Route] = [create, index, delete, reset, read, acknowledge, indexAll]
 
     static let create: Route = .init(
         [.post], "/v1/subscriptions",
         summary: "Create a subscription, which remembers a reader's position",
         permission: ("events", "subscribe"), body: .parameters,
         parameters: [.required(.name, .slug)] + SubscriptionFilter.parameters + [
-            .optional(.from, .integer), .optional(.removals, .flag),
+            .optional(.from, .moment), .optional(.removals, .flag),
         ], response: .json(SubscriptionJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try requireOwners(state)
@@ -28,19 +28,29 @@ enum SubscriptionRoutes {
             state.directory?.subscriptionTable.rows(in: .application(application)) ?? []
         let reach = try request.reach(state)
         let reached = rows.filter { reach.covers(.subscription($0)) }
-        return .respond(.json(SubscriptionJSON.list(reached, at: request.time.wall)))
+        return list(reached, logEnd: nil, at: request.time.wall)
     }
 
     static let delete: Route = .init(
         [.delete], "/v1/subscriptions/{name}", summary: "Delete a subscription",
         permission: ("events", "subscribe"),
-        query: [name, .query("application", .text, "its application, if that is not the token's")],
+        query: [name, application],
         response: .json(SubscriptionResponse.deletedSchema),
         handler: withSubscription { row, request, bytes, _, _ throws(Refusal) in
             .command(
                 request.command(
                     .directory(.deleteSubscription(row.id)), auditedAs: "subscriptions/delete",
                     subject: row.name, bytes, then: .respond(SubscriptionResponse.deleted)))
+        })
+
+    static let reset: Route = .init(
+        [.post], "/v1/subscriptions/{name}/reset",
+        summary: "Move a subscription to a sequence or a time", permission: ("events", "subscribe"),
+        query: [name, application], body: .parameters,
+        parameters: [.required(.from, .moment), .optional(.dryRun, .flag)],
+        response: .json(SubscriptionReset.schema),
+        handler: withSubscription { row, request, bytes, state, _ throws(Refusal) in
+            try SubscriptionReset.plan(row, &request, bytes, state)
         })
 
     static let read: Route = .init(
@@ -61,7 +71,10 @@ enum SubscriptionRoutes {
         [.post], "/v1/subscriptions/{name}/acknowledge",
         summary: "Acknowledge a subscription's events through a sequence",
         permission: ("events", "subscribe"), query: [name], body: .parameters,
-        parameters: [.required(.sequence, .integer), .required(.lease, .slug)],
+        parameters: [
+            .required(.sequence, .integer), .required(.lease, .slug),
+            .optional(.generation, .integer),
+        ],
         options: .unrecorded, response: .json(SubscriptionJSON.schema),
         handler: withSubscription(SubscriptionReading.acknowledge))
 
@@ -76,14 +89,24 @@ enum SubscriptionRoutes {
             $0.sink == nil && reach.covers(.subscription($0))
         }
         rows.sort { ($0.application, $0.name) < ($1.application, $1.name) }
-        return .respond(
-            .json(SubscriptionJSON.list(rows, logEnd: state.logEnd, at: request.time.wall)))
+        return list(rows, logEnd: state.logEnd, at: request.time.wall)
     }
 
     // MARK: What the routes share
 
     private static let name: NativeParameter = .path(
         "name", of: .subscription, "the subscription's name")
+    private static let application: NativeParameter = .query(
+        "application", .text, "its application, if that is not the token's")
+
+    private static func list(_ rows: [SubscriptionRow], logEnd: Sequence?, at time: Timestamp)
+        -> RequestPlan
+    {
+        .readLog(
+            UnreadSearch(rows) { unread, _ in
+                .respond(.json(SubscriptionJSON.list(rows, unread, logEnd: logEnd, at: time)))
+            })
+    }
 
     /// Makes the request act for its parameter `application`, which needs `cluster/subscriptions`.
     static func actForNamedApplication(_ request: inout Request, _ state: GatewayState)

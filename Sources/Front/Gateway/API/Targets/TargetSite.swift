@@ -43,6 +43,18 @@ package struct TargetSite: Sendable {
         heartbeat.flatMap { hasFile($0) || storedKind(of: $0, directory) == .json ? nil : $0 }
     }
 
+    /// Why no gateway delivers to a sink, as far as this one can tell.
+    func waitReason(of name: String, _ kind: Sink.Kind, _ directory: Directory?) -> String {
+        let isStored = kind.hasSecretURL && storedKind(of: name, directory) != nil
+        if isStored, unreadable.contains(name) { return Self.unreadableReason(name) }
+        if isStored || hasFile(name) {
+            return "no gateway has taken it on yet; if that lasts, run `daybook sink test \(name)`"
+        }
+        return kind.hasSecretURL
+            ? Self.missingReason(name, kind: kind)
+            : "it needs its secret in the file \(name) of a gateway's --sink-secrets directory"
+    }
+
     /// Why a gateway cannot send to a stored target that it cannot decrypt.
     package static func unreadableReason(_ name: String) -> String {
         "this gateway cannot decrypt the target \(name): it needs the target key, or the URL again"

@@ -5,6 +5,8 @@ package struct NativeParameter: Sendable {
     package enum Kind: Sendable {
         case text
         case time
+        /// A time or a sequence.
+        case moment
         /// `true` or `false`.
         case flag
         /// A whole number from 0.

@@ -16,7 +16,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         pageSeconds
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
     case valueBuckets, emptyBuckets, filtersInTimeZone, skipDamaged, percentiles
-    case everySeconds, periods, confirm, notify, stopAtLockout
+    case generation, everySeconds, periods, confirm, notify, stopAtLockout
     case uniqueIDs, recordedSince, recordedUntil, since, before
     case expiresAt, problem, pastOnly, until, durationSeconds
     case monitorQuery, failedQuery, per, cron, intervalSeconds, observedSchedule, graceSeconds
@@ -117,6 +117,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         case .dateOrder: "date_order"
         case .pageSeconds: "page.seconds"
         case .lease: "lease"
+        case .generation: "generation"
         case .sequence: "sequence"
         case .recordReads: "record_reads"
         case .batch: "batch"

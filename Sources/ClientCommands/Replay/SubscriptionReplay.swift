@@ -1,0 +1,138 @@
+import Bytes
+import CommandLine
+import Crypto
+import ExportFormat
+import HTTPWire
+import JSON
+import Linux
+
+// Invariant: a page is acknowledged only after the output has taken all of its rows.
+
+/// `daybook replay --subscription`: prints a subscription's pages, and acknowledges them.
+struct SubscriptionReplay: ~Copyable {
+    /// The flags that select no events, which the subscription does by itself.
+    private static let allowedFlags: [String] =
+        Flag.connection.map(\.name) + ["subscription", "follow", "out", "wait"]
+    /// Room for 1,000 of the longest rows.
+    private static let pageBytes: Int = 256 * 1_024 * 1_024
+    private static let waitSeconds: Int = 20
+
+    private let client: HTTPClient
+    private let path: String
+    private let follows: Bool
+    /// While it is held, no other process of this host uses `lease`.
+    private let lock: NameLock?
+    private let lease: String
+    private var output: OutputFile
+    private var patience: Patience
+    private var warnings: Warnings = .init()
+    /// The last acknowledgement, so that an idle reader repeats none.
+    private var acknowledged: String = ""
+
+    static func validate(_ arguments: Arguments) throws(UsageError) {
+        let given = arguments.origins.filter { $0.value == .flag }.keys.sorted()
+        guard let flag = given.first(where: { !allowedFlags.contains($0) }) else { return }
+        let remedy =
+            flag == "from"
+            ? "move it with `daybook subscription reset`"
+            : "its conditions are set when it is created"
+        throw UsageError("--\(flag) does not go with --subscription: \(remedy)")
+    }
+
+    /// Runs on one host share a lease, so that none has to wait for that of the one before it to end.
+    init(
+        _ name: String, _ client: HTTPClient, to output: consuming OutputFile,
+        _ arguments: Arguments
+    ) throws {
+        let shared = Hex.encode(
+            Array(SHA256().hash(Array("\(ThisHost.name)/\(name)".utf8)).prefix(16)))
+        // Another reader's lease lasts a minute, and its end takes a moment.
+        patience = Patience(seconds: try arguments.waitSeconds() ?? Patience.standardSeconds + 10)
+        let lock = NameLock("daybook-reader-\(shared)")
+        lease = lock == nil ? Hex.encode(RandomBytes.make(count: 16)) : shared
+        self.lock = consume lock
+        self.client = client
+        self.output = output
+        path = "/v1/subscriptions/\(PercentEncoding.encode(name))"
+        follows = arguments.isSet("follow")
+    }
+
+    mutating func carryOut() throws {
+        while true {
+            let wait = follows ? Self.waitSeconds : 0
+            let request = HTTPRequest(target: "\(path)/events?lease=\(lease)&wait=\(wait)")
+            guard let body = try send(request) else { continue }
+            let page = try JSONAnswer(body)
+            let root = page.document.root
+            let rows = page.elements("events", root)
+            let lines = Array(rows.map { page.raw($0) + "\n" }.joined().utf8)
+            if !rows.isEmpty {
+                try output.write(lines, 0..<lines.count)
+                try output.waitUntilTaken()
+            }
+            warnOfExpiry(page)
+            guard try acknowledge(page) else { continue }
+            patience.progress()
+            // An older gateway does not say whether more rows follow.
+            let isAtEnd =
+                page.member("caught_up", root) == nil
+                ? rows.isEmpty : page.isTrue("caught_up", root)
+            if isAtEnd, !follows { return }
+        }
+    }
+
+    /// Returns false if the subscription was reset or taken over, so that the page does not count.
+    private mutating func acknowledge(_ page: JSONAnswer) throws -> Bool {
+        let root = page.document.root
+        guard let sequence = UInt64(page.text("sequence", root)) else { return true }
+        let generation = UInt64(page.text("generation", root)).map { ",\"generation\":\($0)" } ?? ""
+        let body = "{\"sequence\":\(sequence),\"lease\":\"\(lease)\"\(generation)}"
+        while body != acknowledged {
+            do {
+                let request = IdempotentRequest.post("\(path)/acknowledge", Array(body.utf8))
+                if try send(request, waitsForLease: false) != nil { acknowledged = body }
+            } catch let failure as CommandFailure
+                where failure.slug == "subscription-reset" || failure.slug == "subscription-in-use"
+            {
+                Warnings.print(
+                    "note: the subscription was reset, or another reader took it: continuing from its position"
+                )
+                return false
+            }
+        }
+        return true
+    }
+
+    /// Returns nil after a pause, if the request is to be sent again.
+    private mutating func send(_ request: HTTPRequest, waitsForLease: Bool = true) throws
+        -> [UInt8]?
+    {
+        do throws(CommandFailure) {
+            return try client.answer(to: request, limit: Self.pageBytes)
+        } catch  where error.slug == "no-such-subscription" {
+            throw CommandFailure(
+                .refused,
+                "this token's application has no subscription of that name: see `daybook subscription list`"
+            )
+        } catch {
+            let isHeld = waitsForLease && error.slug == "subscription-in-use"
+            guard isHeld || error.code == .notReady,
+                let pause = patience.pause(now: Clock.monotonicNanoseconds())
+            else { throw error }
+            if isHeld {
+                warnings.printOnce("another reader has the subscription: waiting for its lease")
+            }
+            client.pause(nanoseconds: pause)
+            return nil
+        }
+    }
+
+    private mutating func warnOfExpiry(_ page: JSONAnswer) {
+        guard let expired = page.member("expired", page.document.root) else { return }
+        var leftOut = LeftOut()
+        leftOut.noteExpiry(
+            before: page.text("before_sequence", expired),
+            recordedThrough: page.text("recorded_through", expired), inPeriod: "")
+        if let warning = leftOut.expiryWarning { warnings.printOnce(warning) }
+    }
+}

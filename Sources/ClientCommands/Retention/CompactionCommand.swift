@@ -1,0 +1,83 @@
+import Bytes
+package import CommandLine
+import Diagnosis
+import JSON
+import Linux
+import Records
+
+/// `daybook compaction list | stop`: past runs, and the one that is under way.
+package enum CompactionCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["compaction", "list"],
+            summary: "list compactions: who started them, how they ended, what they removed",
+            details: """
+                The newest is first. FREED is the change of the segment files on one node. A dash
+                means that the log does not say. Requires an administrator token.
+                """,
+            flags: Flag.connection + [.json],
+            examples: ["daybook compaction list", "daybook compaction list --json"], run: list),
+        Command(
+            words: ["compaction", "stop"], summary: "stop the compaction that is under way",
+            details: """
+                What it has removed stays removed. Erasures go on, and so does a retention schedule,
+                at its next time. Requires an administrator token.
+                """,
+            flags: Flag.connection + [.json],
+            examples: ["daybook compaction stop", "daybook compaction stop --json"],
+            isDestructive: { _ in true }, run: stop),
+    ]
+
+    private static func list(_ arguments: Arguments) throws -> ExitCode {
+        let client = try HTTPClient(arguments)
+        var all = CompactionListView()
+        var pages = PageWatch()
+        repeat {
+            var request = HTTPRequest(
+                target: "/v1/compactions?limit=1000" + (all.next.map { "&before=\($0)" } ?? ""))
+            request.newFeature = "`compaction list`"
+            let page = CompactionListView(try JSONAnswer(try client.answer(to: request)))
+            (all.runs, all.next) = (all.runs + page.runs, page.next)
+            try pages.advance(to: page.next.map { "\($0)" })
+        } while all.next != nil
+        StandardStream.output.write(
+            arguments.isSet("json") ? all.json + [0x0A] : Array(table(all.runs).utf8))
+        return .done
+    }
+
+    private static func table(_ runs: [CompactionListView.Run]) -> String {
+        var table = Table([
+            ("STARTED", .left), ("BY", .left), ("POLICY", .left), ("RESULT", .left),
+            ("REVISIONS", .right), ("FREED", .right),
+        ])
+        for run in runs {
+            table.append([
+                SinkCommand.seconds(RFC3339.text(run.startedAt)),
+                run.writerName.isEmpty ? run.writtenBy : run.writerName, run.policy,
+                run.result ?? "-",
+                run.removed.revisions.map { "\($0)" } ?? "-",
+                run.removed.freedBytes.map { ($0 < 0 ? "-" : "") + EffectText.size($0) } ?? "-",
+            ])
+        }
+        return table.text()
+    }
+
+    private static func stop(_ arguments: Arguments) throws -> ExitCode {
+        var request = HTTPRequest(
+            method: "POST", target: "/v1/compactions/stop", headers: [IdempotentRequest.key])
+        request.newFeature = "`compaction stop`"
+        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            let run = CompactionView.Run(try JSONAnswer(body))
+            let removed =
+                run.removed.revisions.map { count in
+                    let freed = run.removed.freedBytes ?? 0
+                    return "it had removed \(Counted.text(count, "revision"))"
+                        + (freed > 0 ? ", which freed \(EffectText.size(freed))" : "")
+                } ?? "the log does not say how many revisions it had removed"
+            return EffectText.lines([
+                "stopped the compaction (policy \(run.policy)) after "
+                    + "\(Counted.text(run.doneSegments, "segment")): \(removed)"
+            ])
+        }
+    }
+}

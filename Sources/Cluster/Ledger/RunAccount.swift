@@ -1,0 +1,36 @@
+import Bytes
+package import Records
+
+/// What the newest compaction run has removed, and whether the log has the record of its end.
+package struct RunAccount: Equatable, Sendable {
+    /// The high half of the request of the `look` that records a run's end: "run ends" in ASCII.
+    package static let endRequest: UInt64 = 0x7275_6E20_656E_6473
+
+    /// nil if it is not known: the run began under older rules, or some of its steps were undone.
+    package internal(set) var removed: RemovedAmount?
+    var isEndRecorded: Bool = false
+
+    private static let tag: UInt8 = StateSection.runAccount.rawValue
+
+    /// Adds a step that is done.
+    mutating func add(_ step: RemovedAmount?) {
+        guard let sum = removed, let step else { return removed = nil }
+        removed = RemovedAmount(
+            revisions: sum.revisions &+ step.revisions,
+            freedBytes: sum.freedBytes &+ step.freedBytes)
+    }
+
+    /// nil if the state table has no such section.
+    static func read(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) -> Self? {
+        guard cursor.remaining > 0, bytes[cursor.offset] == tag else { return nil }
+        _ = try cursor.take(1)
+        let removed = try cursor.flag(bytes) ? try RemovedAmount(&cursor, bytes) : nil
+        return RunAccount(removed: removed, isEndRecorded: try cursor.flag(bytes))
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes += [Self.tag, removed == nil ? 0 : 1]
+        removed?.append(to: &bytes)
+        bytes.append(isEndRecorded ? 1 : 0)
+    }
+}

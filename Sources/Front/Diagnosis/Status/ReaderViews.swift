@@ -1,0 +1,35 @@
+package import Records
+
+/// A reader's oldest unread revision. Both members are left out while it is unknown.
+package struct UnreadView: StatusObject {
+    /// `.some(nil)` if nothing is unread.
+    package var oldestAt: Timestamp??
+    package var ageSeconds: UInt64?
+
+    package init() {}
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.optional("oldest_unread_at", &oldestAt)
+        coder.optional("oldest_unread_age_seconds", &ageSeconds)
+    }
+}
+
+/// A sink or subscription that would lose unread revisions by a compaction.
+package struct ReaderLossView: StatusObject {
+    package var kind: String = ""
+    package var name: String = ""
+    package var application: String = ""
+    package var revisions: UInt64 = 0
+    /// False if `revisions` is an upper bound.
+    package var isExact: Bool = true
+
+    package init() {}
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.member("kind", &kind)
+        coder.member("name", &name)
+        coder.member("application", &application)
+        coder.member("revisions", &revisions)
+        coder.member("exact", &isExact)
+    }
+}

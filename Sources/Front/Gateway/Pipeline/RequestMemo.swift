@@ -1,0 +1,11 @@
+import Records
+
+/// What a request keeps when it is planned again.
+package struct RequestMemo: Sendable {
+    /// Where the time in `from` lies in the log.
+    var start: StartPosition?
+    /// The generation that an acknowledgement's subscription had when it arrived.
+    var generation: RowGeneration?
+
+    package init() {}
+}
