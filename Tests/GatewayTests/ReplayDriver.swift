@@ -123,7 +123,7 @@ extension ExchangeAction {
                 + [("malformed", "malformed"), ("removed", "unproven"), ("expired", "overtaken")]
                 .filter { message.contains($0.0) }.map(\.1) + fields.map(\.1)).joined(
                     separator: " ")
-        case .noteLogEnd, .countReplayed: nil
+        case .noteLogEnd, .countReplayed, .remember, .noteUnread: nil
         }
     }
 }

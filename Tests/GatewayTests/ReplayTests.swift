@@ -148,7 +148,8 @@ import Testing
             throw ReplayDriver.NoReplay(plan: planned)
         }
         let page = EventPage(
-            reader: Identifier(high: 0, low: 0), size: 5, waiting: 3 * ReplayDriver.second,
+            reader: Identifier(high: 0, low: 0), generation: .permanent, size: 5,
+            waiting: 3 * ReplayDriver.second,
             now: .zero)
         var driver = ReplayDriver(
             ReplayPlan(

@@ -46,7 +46,7 @@ struct RetentionCommandTests {
         var gateway = TestGateway()
         let body = "{\"dry_run\":true,\"from\":8}"
         guard
-            case .cluster(.estimate(let order, let place), let author) = gateway.admit(
+            case .cluster(.estimate(let order, let place, _), let author) = gateway.admit(
                 request("/v1/compactions", body)
             ).admission
         else {

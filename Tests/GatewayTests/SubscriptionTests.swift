@@ -152,6 +152,26 @@ import Testing
         #expect(try read(&gateway, "?lease=\(reader)").slice.from == Sequence(12))
     }
 
+    @Test func `an acknowledgement that waits through a reset and the next page moves nothing`()
+        throws
+    {
+        var gateway = Self.gateway()
+        (gateway.core.state.logRules, gateway.core.state.logEnd) = (.v8, Sequence(20))
+        let lease = String(repeating: "cd", count: 16)
+        _ = try read(&gateway, "?lease=\(lease)")
+        var request = Self.post(
+            "/v1/subscriptions/siem/acknowledge", "{\"sequence\":11,\"lease\":\"\(lease)\"}")
+        #expect(told(gateway.admit(request).admission) == nil)
+        request.memo = gateway.core.memo
+        gateway.make(
+            .resetSubscription(SubscriptionID("siem", of: "planox2"), to: Sequence(3)),
+            at: gateway.wall.advanced(byMicroseconds: 1))
+        _ = try read(&gateway, "?lease=\(lease)")
+        #expect(told(gateway.admit(request).admission)?.status == 409)
+        record(in: &gateway)
+        #expect(try read(&gateway, "?lease=\(lease)").slice.from == Sequence(3))
+    }
+
     @Test(arguments: [
         ("{\"name\":\"SIEM\"}", "name"), ("{\"name\":\"a/b\"}", "name"), ("{\"from\":1}", "name"),
         ("{\"name\":\"a\",\"filters\":[\"hosts:x\"]}", "filters"),
@@ -178,32 +198,37 @@ import Testing
 
     private func page(_ rows: [Int], size: Int, through place: UInt64) -> String {
         var page = EventPage(
-            reader: Identifier(high: 0, low: 0), size: size, waiting: 0, now: .zero)
+            reader: Identifier(high: 0, low: 0),
+            generation: RowGeneration(createdAt: Timestamp(microseconds: 4), round: 0), size: size,
+            waiting: 0, now: .zero)
         var text: [UInt8] = []
         for row in rows {
             page.append(Array("{\"a\":1,\"sequence\":\(row)}\n".utf8).span, to: &text)
         }
-        page.finish(before: Sequence(place), &text)
+        page.finish(before: Sequence(place), isAtEnd: true, &text)
         return String(decoding: text, as: UTF8.self)
     }
 
     @Test func `a page says what to acknowledge: all that was looked at, or up to its last event`()
     {
-        let lease = "\"lease\":\"\(String(repeating: "0", count: 32))\"}\n"
+        let lease =
+            "\"lease\":\"\(String(repeating: "0", count: 32))\",\"generation\":4,\"caught_up\":"
         let rows = [3, 5, 8].map { "{\"a\":1,\"sequence\":\($0)}" }
         #expect(
             page([3, 5, 8], size: 9, through: 20)
-                == "{\"events\":[\n\(rows.joined(separator: ",\n"))\n],\"sequence\":19,\(lease)")
+                == "{\"events\":[\n\(rows.joined(separator: ",\n"))\n],\"sequence\":19,\(lease)true}\n"
+        )
         #expect(
             page([3, 5, 8], size: 2, through: 20)
-                == "{\"events\":[\n\(rows[0]),\n\(rows[1])\n],\"sequence\":7,\(lease)")
-        #expect(page([], size: 2, through: 0) == "{\"events\":[\n],\(lease)")
+                == "{\"events\":[\n\(rows[0]),\n\(rows[1])\n],\"sequence\":7,\(lease)false}\n")
+        #expect(page([], size: 2, through: 0) == "{\"events\":[\n],\(lease)true}\n")
     }
 
     @Test func `a page ends when it is full, when there is something, or when its time is over`() {
         func page(_ rows: Int, waiting seconds: UInt64) -> EventPage {
             var page = EventPage(
-                reader: Identifier(high: 0, low: 0), size: 2, waiting: seconds * 1_000_000_000,
+                reader: Identifier(high: 0, low: 0), generation: .permanent, size: 2,
+                waiting: seconds * 1_000_000_000,
                 now: .zero)
             var text: [UInt8] = []
             for row in 0..<rows {

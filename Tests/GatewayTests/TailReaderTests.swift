@@ -253,7 +253,8 @@ import Testing
             var request: SliceRequest = follower.request
             (request.filter.hostName, request.waits) = (Array(host.utf8), false)
             let page = EventPage(
-                reader: Identifier(high: 0, low: 1), size: 10, waiting: 5_000_000_000,
+                reader: Identifier(high: 0, low: 1), generation: .permanent, size: 10,
+                waiting: 5_000_000_000,
                 now: driver.gateway.now)
             let plan = ReplayPlan(
                 access: follower.access, slice: request, newest: nil, form: StreamForm(page),

@@ -127,6 +127,7 @@ struct TestGateway {
             head: connection.head, body: connection.body, isOversized: request.isOversized,
             id: "r-1", source: source, time: Moment(now: now, wall: wall), randomBytes: { random })
         incoming.isEncrypted = isEncrypted
+        incoming.memo = request.memo
         let (plan, route) = core.plan(incoming, in: connection.bytes.span)
         return (plan, route)
     }
@@ -238,6 +239,7 @@ struct TestRequest {
     var headers: [(String, String)] = []
     var body: [UInt8] = []
     var isOversized = false
+    var memo = RequestMemo()
 
     var bytes: [UInt8] {
         var text = "\(method) \(target) HTTP/1.1\r\nHost: a\r\n"

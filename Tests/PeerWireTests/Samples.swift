@@ -195,6 +195,9 @@ struct Sample: Sendable {
         CompactionReport(compaction: LogIndex(9), stage: .swapped),
         CompactionReport(
             compaction: LogIndex(10), stage: .made([.zero], removals: []), readers: readers),
+        CompactionReport(
+            compaction: LogIndex(11), stage: .made([.zero], removals: []), readers: readers,
+            removed: RemovedAmount(revisions: 3, freedBytes: -4)),
     ]
 
     // MARK: Consensus
@@ -326,7 +329,7 @@ struct Sample: Sendable {
     static let clusterReplies: [ClusterReply.Outcome] =
         [
             .leads(NodeID(2), Term(3)), .none, .unknown, .estimate(estimate),
-            .estimate(measuredEstimate), .holds(holds),
+            .estimate(measuredEstimate), .estimate(countedEstimate), .holds(holds),
             .sealed(through: LogIndex(8), next: Sequence(5)), .members(members), .retention(nil),
             .caseHolds([caseHold, holdByStart]), .coverage(nil),
             .heldEvents(
@@ -396,7 +399,21 @@ struct Sample: Sendable {
             name: [0x62], scope: HoldScope(startedSince: Timestamp(microseconds: 3)), reason: "r"),
         author: TokenID(8), since: Timestamp(microseconds: 9))
 
+    static let countedEstimate: CompactionEstimate = {
+        var estimate = measuredEstimate
+        estimate.readers = [ReaderLoss(id: SubscriptionID(5), revisions: 6, isExact: true)]
+        return estimate
+    }()
+
+    static let scopes = [nil, EventFilter()].map {
+        ReaderScope(
+            id: SubscriptionID(5),
+            unread: [Sequence(1)..<Sequence(3), Sequence(7)..<Sequence.greatest],
+            filter: $0)
+    }
+
     static let actions: [ClusterCommand.Action] = [
+        .estimate(CompactionOrder(policy: .latest, sealsFirst: true), from: 1, readers: scopes),
         .transfer(to: NodeID(3)), .seal,
         .estimate(
             CompactionOrder(policy: .newerThan, keptMicroseconds: 5, sealsFirst: true), from: 6),

@@ -26,7 +26,7 @@ package enum SubscriptionCommand {
             details: """
                 BEHIND counts all sequences from NEXT to the end of the log, including events that
                 do not match or have expired. OLDEST UNREAD is the age of the first revision that
-                does match. Requires an administrator token.
+                does match. An application's token sees only its own.
                 """,
             flags: Flag.connection + [.json],
             examples: ["daybook subscription list", "daybook subscription list --json"], run: list),
@@ -149,7 +149,17 @@ package enum SubscriptionCommand {
     }
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
-        try HTTPClient.show(HTTPRequest(target: "/v1/cluster/subscriptions"), arguments) {
+        do {
+            return try list("/v1/cluster/subscriptions", arguments)
+        } catch let failure as CommandFailure where failure.slug == "permission-denied" {
+            guard let code = try? list("/v1/subscriptions", arguments) else { throw failure }
+            Warnings.print("note: this token sees only the subscriptions of its application")
+            return code
+        }
+    }
+
+    private static func list(_ target: String, _ arguments: Arguments) throws -> ExitCode {
+        try HTTPClient.show(HTTPRequest(target: target), arguments) {
             body throws(CommandFailure) in
             let response = try JSONAnswer(body)
             var table = Table([

@@ -223,8 +223,11 @@ package struct Retention: Equatable, Sendable {
     }
 
     mutating func begin(_ order: CompactionOrder, at header: EntryHeader, rules: LogRules) {
-        run = makeRun(order, at: header.index, time: header.timestamp)
-        account = rules.recordsRunEnds ? RunAccount(removed: RemovedAmount()) : nil
+        let new = makeRun(order, at: header.index, time: header.timestamp)
+        run = new
+        account =
+            rules.recordsRunEnds
+            ? RunAccount(removed: RemovedAmount(), segmentCount: new.segmentCount) : nil
         endRunIfComplete(at: header.timestamp)
     }
 
@@ -233,7 +236,7 @@ package struct Retention: Equatable, Sendable {
         guard var run else { return }
         if let step = open, step.compaction.isStepOfRun, !step.isDone { open = nil }
         run.doneCount += open?.progress(of: run) ?? 0
-        account = account ?? RunAccount()
+        account = account ?? RunAccount(segmentCount: run.segmentCount)
         end(run, .cancelled, at: time)
     }
 

@@ -1,13 +1,15 @@
 import Bytes
 package import Records
 
-/// What the newest compaction run has removed, and whether the log has the record of its end.
+/// The amount that the newest compaction run has removed, and whether the log has the record of its end.
 package struct RunAccount: Equatable, Sendable {
     /// The high half of the request of the `look` that records a run's end: "run ends" in ASCII.
     package static let endRequest: UInt64 = 0x7275_6E20_656E_6473
 
     /// nil if it is not known: the run began under older rules, or some of its steps were undone.
     package internal(set) var removed: RemovedAmount?
+    /// The segments that the run set out to do; 0 if some of its steps were undone.
+    package internal(set) var segmentCount: UInt64 = 0
     var isEndRecorded: Bool = false
 
     private static let tag: UInt8 = StateSection.runAccount.rawValue
@@ -25,12 +27,15 @@ package struct RunAccount: Equatable, Sendable {
         guard cursor.remaining > 0, bytes[cursor.offset] == tag else { return nil }
         _ = try cursor.take(1)
         let removed = try cursor.flag(bytes) ? try RemovedAmount(&cursor, bytes) : nil
-        return RunAccount(removed: removed, isEndRecorded: try cursor.flag(bytes))
+        let count: UInt64 = try cursor.integer(bytes)
+        return RunAccount(
+            removed: removed, segmentCount: count, isEndRecorded: try cursor.flag(bytes))
     }
 
     func append(to bytes: inout [UInt8]) {
         bytes += [Self.tag, removed == nil ? 0 : 1]
         removed?.append(to: &bytes)
+        bytes.append(littleEndian: segmentCount)
         bytes.append(isEndRecorded ? 1 : 0)
     }
 }

@@ -114,7 +114,7 @@ package struct CompactionStatus: Equatable, Sendable {
     package var caseHolds: UInt32 = 0
     /// The run's, if this node has measured it. From `PeerVersion.v8` on, at the end of `NodeStatus`.
     package var effect: CompactionEffect?
-    /// What the log says of the run. From `PeerVersion.v10` on, at the end of `NodeStatus`.
+    /// The run's figures from the log. From `PeerVersion.v10` on, at the end of `NodeStatus`.
     package var removed: RemovedAmount?
     /// Whether `effect` is still to come.
     package var isMeasuring: Bool = false

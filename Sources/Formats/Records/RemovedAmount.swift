@@ -1,10 +1,10 @@
 package import Bytes
 
-/// What a compaction run, or one of its steps, has removed.
+/// The revisions and bytes that a compaction run, or one of its steps, has removed.
 package struct RemovedAmount: Equatable, Sendable {
     /// Revisions of audit events that were whole before. Stubs and administrative records do not count.
     package var revisions: UInt64
-    /// By how much the segment files shrank; negative if they grew.
+    /// The bytes by which the segment files shrank; negative if they grew.
     package var freedBytes: Int64
 
     package init(revisions: UInt64 = 0, freedBytes: Int64 = 0) {

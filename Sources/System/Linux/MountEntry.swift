@@ -30,7 +30,7 @@ package struct MountEntry: Sendable {
         return String(decoding: bytes, as: UTF8.self).split(separator: "\n").compactMap(Self.init)
     }
 
-    /// For a mount in a container: its kind, if its files do not outlast the container or its pod.
+    /// The kind of a mount in a container, if its files do not outlast the container or its pod.
     package var temporaryKind: String? {
         if point == "/" { return "the container's own file system" }
         if type == "tmpfs" { return "a file system in memory" }

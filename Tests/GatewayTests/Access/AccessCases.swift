@@ -266,6 +266,11 @@ enum AccessCases {
         AccessCase(
             route: "DELETE /v1/subscriptions/", meaning: "naming planox2",
             path: "siem?application=planox2"),
+        AccessCase(
+            route: "POST /v1/subscriptions/*/reset", path: "siem/reset", body: "{\"from\":0}"),
+        AccessCase(
+            route: "POST /v1/subscriptions/*/reset", meaning: "naming planox2",
+            path: "siem/reset?application=planox2", body: "{\"from\":0}"),
         AccessCase(route: "GET /v1/subscriptions/*/events", path: "siem/events"),
         AccessCase(
             route: "POST /v1/subscriptions/*/acknowledge", path: "siem/acknowledge",
@@ -320,6 +325,8 @@ enum AccessCases {
             route: "POST /v1/compactions", meaning: "say what would go", body: "{\"dry_run\":true}"),
         AccessCase(
             route: "POST /v1/compactions", meaning: "begin a run", body: "{\"policy\":\"latest\"}"),
+        AccessCase(route: "GET /v1/compactions"),
+        AccessCase(route: "POST /v1/compactions/stop"),
         AccessCase(route: "GET /v1/retention"),
         AccessCase(
             route: "POST /v1/retention", body: "{\"policy\":\"latest\",\"every_seconds\":60}"),

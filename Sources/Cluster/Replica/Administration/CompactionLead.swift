@@ -20,7 +20,7 @@ import SegmentLog
 /// Each decision rests on applied state, with one entry on its way at a time. So a new leader
 /// continues where the last one stopped. See docs/internals/compaction.md.
 struct CompactionLead {
-    /// What to do about the open step.
+    /// The leader's decision about the open step.
     private enum StepDecision {
         case wait
         case complete(StepCompletion)

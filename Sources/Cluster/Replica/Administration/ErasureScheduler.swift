@@ -15,7 +15,7 @@ import SegmentLog
 ///
 /// Nothing here is in the log, so a new leader begins the round again.
 struct ErasureScheduler {
-    /// What the leader does next while erasures are pending.
+    /// The leader's next action while erasures are pending.
     enum Work {
         case wait
         case advanceRun

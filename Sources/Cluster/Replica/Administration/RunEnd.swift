@@ -1,4 +1,3 @@
-import JSON
 import Ledger
 import PeerWire
 import Records
@@ -6,19 +5,17 @@ import Records
 extension ReplicatedLog {
     /// Proposes the administrative event that says how a run ended, and returns its entry.
     mutating func recordEnd(of result: RunResult, _ turn: inout Turn) -> LogIndex {
-        var details: [UInt8] = []
-        var object = JSONObjectWriter(to: &details)
-        object.member("run", result.run.value, to: &details)
-        object.member("started_at", RFC3339.text(result.startedAt), to: &details)
-        object.member("result", CompactionStatus.Run.Outcome(result.outcome).slug, to: &details)
-        if let removed = ledger.retention.account?.removed {
-            object.member("revisions_removed", removed.revisions, to: &details)
-            object.member("bytes_freed", removed.freedBytes, to: &details)
+        let outcome = CompactionStatus.Run.Outcome(result.outcome).slug
+        let figures = ledger.retention.account?.removed.map {
+            #","revisions_removed":\#($0.revisions),"bytes_freed":\#($0.freedBytes)"#
         }
-        object.close(to: &details)
+        let details =
+            #"{"run":\#(result.run.value),"started_at":"\#(RFC3339.text(result.startedAt))","#
+            + #""result":"\#(outcome)"\#(figures ?? "")}"#
         var record: [UInt8] = []
         RecordEncoder.appendAdministration(
-            action: CompactionOrder.endAction, subject: "", details: details, application: "",
+            action: CompactionOrder.endAction, subject: "", details: Array(details.utf8),
+            application: "",
             writtenBy: "compaction", to: &record)
         let command = DirectoryCommand(
             request: Identifier(high: RunAccount.endRequest, low: result.run.value),

@@ -37,7 +37,8 @@ extension Archiver {
             status.run = .init(
                 index: last.run, policy: last.policy, outcome: .init(last.outcome),
                 startedAt: last.startedAt,
-                segments: last.segmentCount, done: last.segmentCount)
+                segments: max(retention.account?.segmentCount ?? 0, last.segmentCount),
+                done: last.segmentCount)
         }
         if status.run?.index == compacting.figures.run { status.figures = compacting.figures.1 }
         if let measurement, measurement.run == status.run?.index {

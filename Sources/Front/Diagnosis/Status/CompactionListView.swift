@@ -1,6 +1,6 @@
 package import Records
 
-/// What a compaction run has removed; nil where the log does not say.
+/// The revisions and bytes that a compaction run has removed; nil where the log does not say.
 package struct RemovedView: StatusObject {
     package var revisions: UInt64?
     package var freedBytes: Int64?

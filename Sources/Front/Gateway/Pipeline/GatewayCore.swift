@@ -20,7 +20,7 @@ package struct GatewayCore {
     package private(set) var credentialID: TokenID?
     /// How the last request was validated, for example whether strict mode applied.
     package private(set) var handling: RequestHandling = .init()
-    /// What the last request keeps if it is planned again.
+    /// The last request's memo, for the next time that it is planned.
     package private(set) var memo: RequestMemo = .init()
     private var authenticator: Authenticator = .init()
     /// A buffer for parsed parameters, reused across requests to avoid allocations.

@@ -1,6 +1,6 @@
 import Records
 
-/// What a request keeps when it is planned again.
+/// The results that a request keeps when it is planned again.
 package struct RequestMemo: Sendable {
     /// Where the time in `from` lies in the log.
     var start: StartPosition?

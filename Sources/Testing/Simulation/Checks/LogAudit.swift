@@ -1,5 +1,6 @@
 package import Bytes
 import Crypto
+import Ledger
 import Reading
 package import Records
 import Replica
@@ -216,6 +217,12 @@ package struct LogAudit {
             commands.append(command)
             if case .revokeToken(let token) = command.change {
                 revocations.append((token, rows.count - 1))
+            }
+            if command.request.high == RunAccount.endRequest {
+                let record = try RecordView(
+                    decoding: bytes, at: header.bodyRange.lowerBound, end: offset)
+                try retention.check(
+                    endOfRun: String(decoding: bytes.copy(record.notes ?? 0..<0), as: UTF8.self))
             }
             retention.apply(command, at: header)
         case .erase:

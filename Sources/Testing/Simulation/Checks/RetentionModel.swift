@@ -20,7 +20,7 @@ package struct RetentionModel {
         let segmentCount: Int
         let restartsOnRelease: Bool
         var doneCount = 0
-        /// The step that was open when a released hold made the run begin again.
+        /// The step that was open when the run began, or began again for a released hold.
         var uncounted: LogIndex?
     }
 
@@ -57,6 +57,8 @@ package struct RetentionModel {
     private var held: Set<[UInt8]> = []
     private(set) var cases: CaseHoldModel = .init()
     private var run: Run?
+    /// The revisions that the newest run took; nil if the log cannot know.
+    private var takenByRun: Int?
     private var highestBound = Int64.min
     /// The value that `highestBound` returns to if the run under way is abandoned.
     private var boundWithoutRun = Int64.min
@@ -143,7 +145,7 @@ package struct RetentionModel {
     mutating func apply(_ command: DirectoryCommand, at header: EntryHeader) {
         switch command.change {
         case .look where command.request.high == FiledRecord.lastingRequest: break
-        case .look, .compact, .directory(.createSession), .directory(.signIn),
+        case .look, .compact, .stopCompaction, .directory(.createSession), .directory(.signIn),
             .directory(.deleteSession):
             expiry.allow(header.firstSequence..<header.nextSequence)
         case .addHold(let id, _), .removeHold(let id): named.insert(id.uniqueID)
@@ -155,6 +157,7 @@ package struct RetentionModel {
         case .compact(let order):
             noteBound(of: order, isScheduled: command.author == TokenID(0), at: header)
             begin(order, at: header)
+        case .stopCompaction: stopRun()
         case .addHold(let id, _):
             guard erased[id.uniqueID] == nil else { return }
             if held.insert(id.uniqueID).inserted { change() }
@@ -187,7 +190,9 @@ package struct RetentionModel {
             else { return }
             self.open?.isDone = true
             doneCount += 1
+            let gone = goneCount(rows)
             take(open, rows, records.flatMap(\.ranges))
+            takenByRun = takenByRun.map { [count = goneCount(rows)] in $0 + count - gone }
             expiry.allow(header.firstSequence..<header.nextSequence, ofRemovals: records)
         case .compactAbandoned(let kept, .outputsLost): undo(after: kept, at: header)
         case .compactAbandoned(let index, let reason):
@@ -205,6 +210,31 @@ package struct RetentionModel {
             if version >= .v3, rules < .v3 { deleteUsers(at: header.index) }
             rules = version
         case .seal, .membership, .erase, .checkpoint, .anchor, .signingKey: break
+        }
+    }
+
+    private mutating func stopRun() {
+        guard run != nil else { return }
+        let step: Open? = open?.compaction.isStepOfRun == true ? open : nil
+        reached.append(
+            step.map { $0.isDone ? .stopFollowedStep : .stopVoidedStep } ?? .stopBetweenSteps)
+        if step?.isDone == false { open = nil }
+        (run, highestBound) = (nil, boundWithoutRun)
+    }
+
+    /// The record of a run's end has the number of revisions that the run took, or none if that is unknown.
+    func check(endOfRun details: String) throws(Violation) {
+        let expected = takenByRun.map { "\"revisions_removed\":\($0)," }
+        guard expected.map(details.contains) ?? !details.contains("revisions_removed") else {
+            throw Violation(
+                "a run took \(takenByRun.map(String.init) ?? "unknown") revisions, and records \(details)"
+            )
+        }
+    }
+
+    private func goneCount(_ rows: [LogAudit.Row]) -> Int {
+        rows.indices.count {
+            !rows[$0].isAdministration && (compacted.contains($0) || expiry.expired[$0] != nil)
         }
     }
 
@@ -242,6 +272,7 @@ package struct RetentionModel {
 
     private mutating func begin(_ order: CompactionOrder, at header: EntryHeader) {
         guard run == nil else { return }
+        takenByRun = rules.recordsRunEnds ? 0 : nil
         let isBehindSeal = order.sealsFirst && lastSeal.next == header.index
         let bound = Int64(clamping: order.keptMicroseconds)
         let count = isBehindSeal ? ends.count : max(ends.count, 1) - 1
@@ -252,7 +283,8 @@ package struct RetentionModel {
                 ? header.timestamp.advanced(byMicroseconds: -Int(bound))
                 : Timestamp(microseconds: .max),
             segmentCount: count,
-            restartsOnRelease: order.policy == .expire || order.restartsOnRelease)
+            restartsOnRelease: order.policy == .expire || order.restartsOnRelease,
+            uncounted: open?.index)
     }
 
     private mutating func begin(
@@ -342,7 +374,7 @@ package struct RetentionModel {
     private mutating func undo(after kept: LogIndex, at header: EntryHeader) {
         reached.append(.compactionsUndone)
         if run != nil { highestBound = boundWithoutRun }
-        (open, run) = (nil, nil)
+        (open, run, takenByRun) = (nil, nil, nil)
         expiry.undo(after: kept)
         erasedBy = erasedBy.filter { $0.value <= kept }
         for (sequence, index) in takenBy where index > kept {

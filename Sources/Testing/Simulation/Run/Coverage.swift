@@ -27,6 +27,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
 
     // Compactions, holds and erasures.
     case compactionDone, compactionAbandoned, compactionWithheld, compactionFailed
+    case stopVoidedStep, stopFollowedStep, stopBetweenSteps
     case compactionVoidedByChange, collectedAfterLeaderChange, eventCompacted
     case eventErased, compactedThenErased, duplicateOfCompacted, lateRetryOfErased
     case compactedRowRead, erasedRowRead, holdKeptEvent, eraseRefusedByHold, userForgotten

@@ -21,7 +21,8 @@ extension Simulation {
     private func drawRetentionChange() -> DirectoryCommand.Change {
         if options.expires, workload.random.chance(15) { return drawCaseHold() }
         switch workload.random.below(100) {
-        case 0..<45: return .compact(drawOrder())
+        case 0..<38: return .compact(drawOrder())
+        case 38..<45: return .stopCompaction
         case 45..<60:
             let id = workload.uniqueID()
             workload.held.append(id)

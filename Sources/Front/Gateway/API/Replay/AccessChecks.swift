@@ -46,7 +46,7 @@ struct AccessChecks {
         let access: EventAccess = follower.access
         let reach: EventReach? = try? access.renewedReach(
             isStale: follower.isStale || context.wasPaused, at: context.time, state)
-        guard reach == access.reach else { return false }
+        guard reach == access.reach, !state.isOutdated(follower.lease) else { return false }
         if access.credential.session != nil,
             let session = state.directory?.session(access.credential.id),
             let expiry = state.directory?.expiry(of: session)
@@ -57,6 +57,13 @@ struct AccessChecks {
             earliestExpiry = min(earliestExpiry ?? expiry, expiry)
         }
         return true
+    }
+}
+
+extension GatewayState {
+    /// Whether the subscription of a page was reset or deleted since the page began.
+    func isOutdated(_ lease: LeaseRecord?) -> Bool {
+        lease.map { directory?.lease(of: $0.subject)?.generation != $0.generation } ?? false
     }
 }
 

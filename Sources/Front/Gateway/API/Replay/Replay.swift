@@ -42,6 +42,8 @@ package struct Replay: GatewayReader {
     private let lastEvent: Sequence?
     /// Whether the same request would start elsewhere later.
     private let startsAtEnd: Bool
+    /// A page stops waiting when its subscription is reset.
+    private let lease: LeaseRecord?
     private let holdsBackUntil: Instant
     private var isAsking: Bool = false
     /// The last slice, from the request for the next one until `querySent`.
@@ -59,6 +61,7 @@ package struct Replay: GatewayReader {
         isStale = plan.stale
         after = plan.after
         lastEvent = plan.lastEvent
+        lease = plan.lease
         startsAtEnd = plan.newest != nil
         holdsBackUntil = now.advanced(byNanoseconds: Self.holdBackNanoseconds)
     }
@@ -82,7 +85,8 @@ package struct Replay: GatewayReader {
             cursor.range.waits || !output.form.isPage
         else { return nil }
         return Follower(
-            request: cursor.range, access: access, isStale: isStale, logEnd: cursor.logEnd)
+            request: cursor.range, access: access, isStale: isStale, logEnd: cursor.logEnd,
+            lease: lease)
     }
 
     package var readsAhead: Bool {
@@ -123,7 +127,9 @@ package struct Replay: GatewayReader {
             let parameters = cursor.range.fields == .all ? [] : ["fields"]
             fail(.olderNode(context, parameters: parameters), &actions)
         case .tick:
-            if reauthorize(context, state, &actions) { keepAlive(context.time.now, &actions) }
+            if reauthorize(context, state, &actions) {
+                keepAlive(context.time.now, state, &actions)
+            }
         case .skipped(let next, let logEnd):
             stalledSince = nil
             cursor.skip(to: next, logEnd: logEnd)
@@ -296,9 +302,13 @@ package struct Replay: GatewayReader {
     }
 
     /// Ends a page whose time to wait is over, and shows other readers that the stream is alive.
-    private mutating func keepAlive(_ now: Instant, _ actions: inout [ExchangeAction]) {
+    private mutating func keepAlive(
+        _ now: Instant, _ state: GatewayState, _ actions: inout [ExchangeAction]
+    ) {
         guard phase == .streaming else { return }
-        if follows, output.form.isOver(isAtEnd: cursor.range.waits, now: now) {
+        if follows,
+            state.isOutdated(lease) || output.form.isOver(isAtEnd: cursor.range.waits, now: now)
+        {
             complete(now, &actions)
         } else {
             output.keepAlive(cursor, now: now, &actions)

@@ -17,6 +17,8 @@ package struct ReplayPlan: Sendable {
     package var export: ExportRun?
     /// When the subscriber began its copy of the events; see `SubscriptionRow.copyBeganAt`.
     package var copyBeganAt: Timestamp?
+    /// The subscription's lease when a page was asked for.
+    var lease: LeaseRecord?
 }
 
 extension ReplayPlan: RewindableReader {

@@ -17,6 +17,7 @@ package struct Follower: Sendable {
     package let isStale: Bool
     /// The furthest end of the log that a node has shown to it.
     let logEnd: Sequence
+    var lease: LeaseRecord?
 }
 
 /// Reads the end of the log once for all following readers of a loop, and answers their requests in

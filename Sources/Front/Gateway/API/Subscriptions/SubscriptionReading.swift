@@ -40,7 +40,7 @@ enum SubscriptionReading {
         return .readLog(
             ReplayPlan(
                 access: access, slice: slice, newest: nil, form: StreamForm(page), follow: true,
-                stale: false, after: nil, copyBeganAt: row.copyBeganAt))
+                stale: false, after: nil, copyBeganAt: row.copyBeganAt, lease: row.lease))
     }
 
     static func unreadable(_ cause: String, _ request: Request) -> RequestPlan {
