@@ -27,6 +27,12 @@ def restart(world):
     world.start_processes()
 
 
+def replace_leader(world):
+    """Kills the leader and starts it again. A node that was down comes back too."""
+    stop(world, leader(world))
+    world.start_processes()
+
+
 def lose_node(world):
     """Leaves one of three nodes down for the next steps, or brings it back."""
     cluster = world.cluster

@@ -24,6 +24,7 @@ import proofs
 import reads
 import removals
 import replays
+import resets
 import retention
 import room
 import saved_answers
@@ -32,6 +33,7 @@ import sign_in
 import sinks
 import sources
 import status
+import stops
 import subscriptions
 import tables
 import targets
@@ -62,6 +64,8 @@ OPERATIONS = {
     reads.abandon_reads: 1,
     retention.seal: 4,
     retention.compact: 4,
+    stops.stop_compaction: 2,
+    stops.check_past_runs: 2,
     retention.change_setting: 2,
     retention.hold: 3,
     retention.release_hold: 2,
@@ -103,6 +107,10 @@ OPERATIONS = {
     subscriptions.subscribe_by_query: 1,
     subscriptions.delete_subscription: 1,
     subscriptions.consume: 4,
+    resets.reset_subscription: 3,
+    resets.preview_reset: 1,
+    resets.reset_table: 2,
+    resets.replay_from_time: 1,
     targets.store_target: 1,
     targets.delete_target: 1,
     sign_in.set_provider: 1,
@@ -153,6 +161,7 @@ AT_THE_END = (
     subscriptions.check_subscriptions,
     tables.compare_all_tables,
     saved_answers.ask_again,
+    stops.check_past_runs,
     targets.check_targets,
     sign_in.check_provider,
     status.check_reports,

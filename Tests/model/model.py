@@ -21,6 +21,8 @@ CONTENT = (
 # Administrative events that expire, of those that the test causes.
 EXPIRING_ACTIONS: tuple[str, ...] = (
     "compactions/create",
+    "compactions/end",
+    "compactions/stop",
     "events/export",
     "sessions/create",
     "sessions/create_sso",
@@ -208,6 +210,8 @@ class Model:
     sources: list[Any] = field(default_factory=list)
     # Each is a `saved_answers.Saved`.
     saved: list[Any] = field(default_factory=list)
+    # What `compaction list` has said of each run that has ended, by its sequence.
+    runs: dict[int, dict[str, Any]] = field(default_factory=dict)
 
     @property
     def end(self):
@@ -215,6 +219,9 @@ class Model:
 
     def revisions(self):
         return [entry for entry in self.log if entry.content and entry.state != "expired"]
+
+    def live(self) -> list[Entry]:
+        return [entry for entry in self.log if entry.state == "live"]
 
     def expired(self) -> list[Entry]:
         return [entry for entry in self.log if entry.state == "expired"]
@@ -313,6 +320,8 @@ class Model:
             incident |= {name: None for name in ("run", "closing_run") if (incident.get(name) or 0) >= until}
         self.dismissals = {script: through for script, through in self.dismissals.items() if through < until}
         self.saved = [saved for saved in self.saved if saved.end <= until]
+        # The record of a run's end may be cut off.
+        self.runs = {}
         del self.log[until:]
         self.index_events()
 

@@ -50,11 +50,13 @@ POSTED_READS = tuple(f"{EVENTS}/{action}" for action in ("read", "history", "ind
 # The skipped events of a sink are read where its deliveries are checked.
 # `erase --query` reads the matches of an erasure.
 # A ping writes.
+# A gateway without a node of its own is never ready as a member.
 NOT_DRAWN = (
     "/v1/subscriptions/{name}/events",
     "/v1/sinks/{name}/skipped",
     "/v1/erasures/matches",
     "/ping/{ping}",
+    "/health/member",
 )
 
 
@@ -209,10 +211,12 @@ PARAMETERS = {
         "limit": number((1, 2, 100), 1, 1000),
         "before": SEQUENCE,
     },
+    "/v1/compactions": {"limit": number((1, 2, 100), 1, 1000), "before": SEQUENCE},
     "/v1/compactions/warnings": {
         "policy": any_of("latest", "expire:30", "newer-than:0", "é", "x" * 256),
         "rewritten_bytes": SEQUENCE,
         "freed_bytes": SEQUENCE,
+        "counted": FLAG,
     },
     "/v1/recording-period": {"since": condition("since"), "before": condition("until_time"), "complete": FLAG},
     "/v1/holds": {"after": UNIQUE_ID},

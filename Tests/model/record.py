@@ -30,10 +30,16 @@ TABLES = tuple(
     f"{source}: {event}"
     for source in ("stream", "subscription", "webhook")
     for event in ("equal", "late start", "compacted", "erased", "expired", "restart")
-)
+) + ("subscription: reset",)
 ANSWERS = (
     *(f"equal {kind} by {way}" for kind in ("search", "count") for way in ("columns", "scan")),
     *(f"lacks {state}" for state in ("compacted", "erased", "expired")),
+)
+
+# And these: what operators do to readers and compactions, and what they are told.
+READERS = (
+    *("reset back", "reset forward", "reset by time", "stale generation", "acknowledged before the next page"),
+    *("subscription named", "sink named", "reader not named", "run stopped", "removals listed"),
 )
 
 
@@ -58,6 +64,7 @@ class Record:
         self.queries: collections.Counter[str] = collections.Counter()
         self.tables: collections.Counter[str] = collections.Counter()
         self.answers: collections.Counter[str] = collections.Counter()
+        self.readers: collections.Counter[str] = collections.Counter()
         # The streaks of failures whose incidents were compared, each with its monitor.
         self.streaks: set[tuple[int, int]] = set()
         self.failures = []

@@ -3,6 +3,8 @@
 import json
 
 import horizon
+import losses
+import past_runs
 import times
 import values
 from conditions import Query
@@ -13,7 +15,7 @@ from world import quote
 
 POLICIES = ("latest", "newer-than:1", "newer-than:2", "expire:1", "expire:3")
 PERIOD = times.DAY
-FINISHED = ("completed", "no-majority", "stopped")
+FINISHED = ("completed", "no-majority", "stopped", "cancelled")
 
 
 def named_policy(world):
@@ -147,7 +149,9 @@ def compact(world, policy=None):
     compare_log(world)
     epoch = world.epoch()
     due = model.removable(policy, world.clock.latest() + 1)
+    start, live, unread = model.end, model.live(), losses.unread(world)
     preview = json.loads(world.command("compact", "--policy", policy, "--dry-run", "--json").stdout)
+    still_unread = losses.unread(world)
     done = world.command("compact", "--policy", policy, "--wait", "--json", codes=(0, 1))
     if done.returncode == 1:
         # The command was sent again, and met its own run.
@@ -161,6 +165,9 @@ def compact(world, policy=None):
             count = sum(entry.state == state for entry in gone)
             expect(json.loads(done.stdout)[f"events_{state}"], count, "a compaction miscounts", "truthful")
     check_preview(preview["events_gone"], gone, "a compaction differs from its dry run")
+    lost = [entry for entry in live if entry.state != "live"]
+    losses.check_readers(world, preview["readers"], unread, still_unread, lost)
+    past_runs.check_counts(world, start, lost)
     check_status(world)
 
 
@@ -189,7 +196,9 @@ def apply_setting(world, policy: str | None, periods: dict[str, int]) -> None:
         command: list[str] = ["retention", "set", "--policy", policy]
         for slug in {**model.periods, **periods}:
             command += ["--period", f"{slug}:{periods.get(slug, 'none')}"]
-        previewed: int = json.loads(world.command(*command, "--json").stdout)["events_gone"]
+        start, live, unread = model.end, model.live(), losses.unread(world)
+        preview = json.loads(world.command(*command, "--json").stdout)
+        still_unread = losses.unread(world)
         expect(compare_log(world), [], "the preview of a setting removes revisions", "previews")
         states: list[str] = [entry.state for entry in model.log]
         previous = world.status()["compaction"]["run"]
@@ -207,7 +216,10 @@ def apply_setting(world, policy: str | None, periods: dict[str, int]) -> None:
     check_removed(world, due, "the first run of a setting keeps what its policy removes")
     if policy:
         changed: list[Entry] = [entry for entry, state in zip(model.log, states) if entry.state != state]
-        check_preview(previewed, changed, "the preview of a setting miscounts")
+        check_preview(preview["events_gone"], changed, "the preview of a setting miscounts")
+        lost = [entry for entry in live if entry.state != "live"]
+        losses.check_readers(world, preview["readers"], unread, still_unread, lost)
+        past_runs.check_counts(world, start, lost)
     check_status(world)
 
 

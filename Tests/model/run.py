@@ -21,7 +21,7 @@ import machine
 import processes
 from hypothesis.configuration import set_hypothesis_home_dir
 from hypothesis.stateful import run_state_machine_as_test
-from record import ANSWERS, EXPIRIES, QUERIES, TABLES, Record
+from record import ANSWERS, EXPIRIES, QUERIES, READERS, TABLES, Record
 from support import ports
 from support.fake_clock import find_library
 from support.harness import BINARY
@@ -82,6 +82,7 @@ class Report:
         self.queries: collections.Counter[str] = collections.Counter(dict.fromkeys(QUERIES, 0))
         self.tables = collections.Counter(dict.fromkeys(TABLES, 0))
         self.answers = collections.Counter(dict.fromkeys(ANSWERS, 0))
+        self.readers = collections.Counter(dict.fromkeys(READERS, 0))
         self.streak_count: int = 0
         # The first time and seed of each distinct failure.
         self.findings = {}
@@ -93,6 +94,7 @@ class Report:
         self.queries.update(record.queries)
         self.tables.update(record.tables)
         self.answers.update(record.answers)
+        self.readers.update(record.readers)
         self.streak_count += len(record.streaks)
         self.passed += len(record.passed())
         verdict = "FAILED" if record.failures else "ok"
@@ -114,6 +116,7 @@ class Report:
     def finish(self):
         coverage = {"operations": self.operations, "drawn reads": self.reads, "expiries": self.expiries}
         coverage |= {"queries": self.queries, "tables": self.tables, "past answers": self.answers}
+        coverage |= {"readers and runs": self.readers}
         for heading, counts in coverage.items():
             listed = ", ".join(f"{name}={count}" for name, count in counts.items())
             print(textwrap.fill(f"{heading}: {listed}", 110, subsequent_indent="    "))

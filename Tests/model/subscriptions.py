@@ -106,12 +106,14 @@ def read_page(world, subscription, limit):
     until = page["sequence"] + 1 if "sequence" in page else None
     horizon.check(model, page.get("expired"), subscription.query, subscription.position, until)
     expect(len(found) <= limit, True, "a page is too long")
+    if page["caught_up"]:
+        expect(covered, owed, "a page is not the last, but says so", "delivered")
     return page
 
 
-def acknowledge(world, subscription, sequence):
+def acknowledge(world, subscription, sequence, generation=None):
     credential = world.model.credentials[subscription.credential]
-    body = {"sequence": sequence, "lease": LEASE}
+    body = {"sequence": sequence, "lease": LEASE} | ({} if generation is None else {"generation": generation})
     response = world.change("POST", f"/v1/subscriptions/{subscription.name}/acknowledge", body, credential)
     if response.status == 409:
         world.report(Violation("delivered", "a reader loses its lease", brief(response.body)))
@@ -138,7 +140,7 @@ def consume(world):
         other = max(values.sequence(world, 10**12), 0)
         sequence = world.random.choice((*[page["sequence"]] * 3, world.random.choice(sequences), other, None))
         if sequence is not None:
-            acknowledge(world, subscription, sequence)
+            acknowledge(world, subscription, sequence, world.random.choice((None, page["generation"])))
     return True
 
 

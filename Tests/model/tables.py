@@ -114,6 +114,7 @@ class StreamTable(Table):
 
 class SubscriptionTable(Table):
     source = "subscription"
+    name = SUBSCRIPTION
     path = f"/v1/subscriptions/{SUBSCRIPTION}"
 
     def __init__(self, world: World, application: str) -> None:

@@ -32,7 +32,8 @@ def run_seed(release_build, tmp_path_factory, pytestconfig):
 
 def test_tables_and_past_answers_stay_right_through_every_kind_of_removal(run_seed):
     report = run_seed(1, "--tour")
-    assert [name for name, count in (report["tables"] | report["past answers"]).items() if not count] == []
+    counts = report["tables"] | report["past answers"] | report["readers and runs"]
+    assert [name for name, count in counts.items() if not count] == []
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -7,14 +7,18 @@ import backups
 import cases
 import expiry
 import failures
+import resets
 import retention
 import saved_answers
+import sinks
+import stops
+import subscriptions
 import tables
 import times
 import values
 import writes
 from model import APPLICATIONS, CaseHold, Entry
-from violations import expect, expect_status
+from violations import Violation, expect, expect_status
 from world import World
 
 # No drawn run starts on this day.
@@ -69,7 +73,28 @@ def start_late_and_revise(world: World) -> None:
 
 
 def compact_superseded(world: World) -> None:
+    """A subscription and a paused sink have read nothing. The readers of the tables lose nothing."""
+    subscriptions.create_subscription(world, {"from": 0})
+    sinks.create_sink(world, {"from": world.model.end})
+    sinks.pause_or_resume_sink(world)
+    revise(world, post_run(world, slug=other_application(world)))
+    revise(world, post_run(world))
     retention.compact(world, "latest")
+
+
+def reset_and_stop(world: World) -> None:
+    """The leader dies after a reset, and after a stop."""
+    subscription = resets.any_subscription(world)
+    resets.reset_while_reading(world, subscription, world.model.end)
+    for slug in APPLICATIONS:
+        revise(world, post_run(world, slug=slug))
+    halfway = world.model.log[world.model.end // 2].row["recorded_at"]
+    resets.reset_while_reading(world, subscription, halfway, failures.replace_leader)
+    world.wait(
+        lambda: stops.order_and_stop(world, "latest", 0, after=failures.replace_leader),
+        Violation("alive", "no stop comes in time"),
+    )
+    resets.reset_table(world)
 
 
 def erase_unseen_revision(world: World) -> None:
@@ -123,12 +148,16 @@ def expire_application(world: World) -> None:
 
 def expire_all(world: World) -> None:
     remove_around_holds(world, lambda: retention.compact(world, expiry.POLICY), "expired")
+    resets.reset_table(world)
 
 
 def restore_earlier_state(world: World) -> None:
     source = backups.back_up(world, "plain")
     post_known_runs(world, values.USUAL_START)
     backups.restore_from_backup(world, False, source)
+    # The table has yet to read that it must start again.
+    resets.reset_table(world, 0)
+    stops.check_past_runs(world)
 
 
 # Each operation, and how the saved answers are asked for after it. The tables are compared after each.
@@ -137,6 +166,7 @@ STEPS = {
     compact_superseded: saved_answers.ask_again,
     erase_unseen_revision: saved_answers.ask_again,
     fail_over: saved_answers.ask_by_columns_and_scan,
+    reset_and_stop: saved_answers.ask_again,
     compact_by_age: saved_answers.ask_again,
     expire_application: saved_answers.ask_again,
     expire_all: saved_answers.ask_by_columns_and_scan,
