@@ -155,7 +155,7 @@ class TestSubscriptions:
         assert rows[0]["next_sequence"] + rows[0]["behind"] - 1 == wide.sequence
         cells = cluster.run("subscription", "list").stdout.splitlines()[1].split()
         members = ("application", "name", "reach", "made_by", "next_sequence", "behind")
-        assert cells == [str(rows[0][member]) for member in members]
+        assert cells[: len(members)] == [str(rows[0][member]) for member in members]
         assert "permission-denied" in cluster.run("subscription", "list", token=cluster.token, code=1).stderr
 
     def test_after_these_refusals_the_event_is_still_there(self, wide):

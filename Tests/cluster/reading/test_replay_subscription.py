@@ -1,0 +1,196 @@
+"""`replay --subscription` acknowledges only what has been written and read, however it ends."""
+
+import json
+import os
+import select
+import signal
+import subprocess
+
+import pytest
+from support import readers
+from support.amounts import scaled
+from support.cluster import TIMEOUT, USUAL_TOKEN
+from support.harness import BINARY, until
+from support.program import with_variables
+from support.wire import event
+
+PAGE_ROWS = 1_000
+
+
+def post(cluster, *names, **fields):
+    return cluster.append([event(name, **fields) for name in names], token=cluster.token)
+
+
+def subscribe(cluster, name, *flags):
+    return cluster.run("subscription", "create", name, *flags, "--json", token=cluster.token).json
+
+
+def replay(cluster, name, *flags, **options):
+    return cluster.run("replay", "--subscription", name, *flags, token=cluster.token, **options)
+
+
+def spawn(cluster, name, *flags, **options):
+    return cluster.spawn("replay", "--subscription", name, *flags, token=cluster.token, **options)
+
+
+def position(cluster, name):
+    return readers.subscription(cluster, name)["next_sequence"]
+
+
+def whole_rows(output):
+    return [json.loads(line) for line in output.split(b"\n")[:-1]]
+
+
+def ids(rows):
+    return [row["unique_id"] for row in rows]
+
+
+def read_lines(descriptor, count):
+    """Takes at least that many lines from a pipe, or all that come."""
+    output = b""
+    while output.count(b"\n") < count:
+        assert select.select([descriptor], [], [], TIMEOUT)[0], "the command writes nothing"
+        if not (piece := os.read(descriptor, 512)):
+            break
+        output += piece
+    return output
+
+
+def kill_at_pipe(cluster, name, count):
+    """What is still in the pipe is lost."""
+    with spawn(cluster, name, stdout=subprocess.PIPE) as command, command.process.stdout as pipe:
+        output = read_lines(pipe.fileno(), count)
+        assert command.end(signal.SIGKILL) in (0, -signal.SIGKILL), command.said()
+    return output
+
+
+def kill_at_file(cluster, name, count):
+    path = cluster.directory / "rows.ndjson"
+    path.unlink(missing_ok=True)
+
+    def written():
+        return path.read_bytes() if path.exists() else b""
+
+    with spawn(cluster, name, "--out", path) as command:
+        until(lambda: command.has_exited() or written().count(b"\n") >= count, TIMEOUT, "it writes", 0.001)
+        assert command.end(signal.SIGKILL) in (0, -signal.SIGKILL), command.said()
+    return written()
+
+
+@pytest.mark.cluster(token_flags=USUAL_TOKEN)
+class TestInterruptions:
+    @pytest.fixture(scope="class")
+    @classmethod
+    def log(cls, server):
+        for page in range(3):
+            post(server, *(f"run-{page}-{number}" for number in range(PAGE_ROWS - 100)))
+        return server.replay(token=server.token)
+
+    @pytest.mark.parametrize("kill", [kill_at_pipe, kill_at_file])
+    def test_a_killed_command_skips_no_row(self, server, log, rng, kill):
+        name, taken = kill.__name__.replace("_", "-"), {}
+        subscribe(server, name, "--from", "0")
+        for _ in range(scaled(48)):
+            # Around the end of a page, the acknowledgement is under way.
+            count = rng.choice((0, 1, PAGE_ROWS, PAGE_ROWS + 1, rng.randrange(2 * PAGE_ROWS)))
+            taken |= {row["sequence"]: row for row in whole_rows(kill(server, name, count))}
+            passed = position(server, name)
+            assert [row for row in log if row["sequence"] < passed and row["sequence"] not in taken] == []
+            if passed > log[-1]["sequence"]:
+                server.run("subscription", "reset", name, "--from", "0", token=server.token)
+                taken = {}
+        taken |= {row["sequence"]: row for row in replay(server, name).rows}
+        assert [taken[sequence] for sequence in sorted(taken)] == log
+        assert replay(server, name).rows == []
+
+    def test_head_takes_one_row_and_all_come_again(self, server, log):
+        subscribe(server, "head", "--from", "0")
+        done = subprocess.run(
+            ["bash", "-c", '"$0" replay --subscription head | head -1', BINARY],
+            env=with_variables(server.client_variables(server.token)),
+            capture_output=True,
+            timeout=TIMEOUT,
+            check=True,
+        )
+        assert whole_rows(done.stdout) == log[:1]
+        assert replay(server, "head").rows == log
+
+    @pytest.mark.parametrize("is_closed_first", [True, False], ids=["closed", "left-unread"])
+    def test_a_page_that_fits_into_a_pipe_stays_unless_it_is_read(self, server, is_closed_first):
+        name = f"pipe-{is_closed_first:d}"
+        subscribe(server, name)
+        post(server, name)
+        reading, writing = os.pipe()
+        if is_closed_first:
+            os.close(reading)
+        with spawn(server, name, stdout=writing) as command:
+            os.close(writing)
+            if not is_closed_first:
+                assert select.select([reading], [], [], TIMEOUT)[0]
+                os.close(reading)
+            command.wait()
+        assert ids(replay(server, name).rows) == [name]
+
+    def test_a_full_disk_fails_the_command_and_the_rows_stay(self, server):
+        subscribe(server, "full")
+        post(server, "unwritten")
+        with open("/dev/full", "wb") as full:
+            assert replay(server, "full", stdout=full, code=None).returncode != 0
+        assert ids(replay(server, "full").rows) == ["unwritten"]
+
+
+class TestFollowing:
+    @pytest.fixture(scope="class")
+    @classmethod
+    def follower(cls, cluster, scratch):
+        """The command, and a function that waits until it has written these events."""
+        subscribe(cluster, "second-host", "--filter", "host_name:fms-02")
+        path = scratch / "followed.ndjson"
+
+        def await_rows(condition):
+            def has_them():
+                assert not command.has_exited(), command.said()
+                return condition(ids(whole_rows(path.read_bytes())))
+
+            until(has_them, TIMEOUT, "the command has written the rows")
+
+        with path.open("wb") as output, spawn(cluster, "second-host", "--follow", stdout=output) as command:
+            yield command, await_rows
+
+    def test_new_rows_that_match_are_written_and_acknowledged(self, cluster, follower):
+        post(cluster, "other")
+        (receipt,) = post(cluster, "first", host_name="fms-02")
+        follower[1](lambda names: names == ["first"])
+        until(lambda: position(cluster, "second-host") > receipt["sequence"], TIMEOUT, "it acknowledges")
+
+    def test_a_second_command_gets_nothing_meanwhile(self, cluster, follower):
+        done = replay(cluster, "second-host", "--wait", "1", code=None)
+        assert (done.returncode != 0, done.stdout) == (True, ""), done.stderr
+
+    def test_after_a_reset_it_writes_the_rows_again(self, cluster, follower):
+        cluster.run("subscription", "reset", "planox2/second-host", "--from", "0")
+        follower[1](lambda names: names == ["first", "first"])
+
+    def test_an_event_right_after_a_reset_does_not_overtake_the_earlier_ones(self, cluster, follower):
+        cluster.call("POST", "/v1/subscriptions/second-host/reset", {"from": 0}, token=cluster.token)
+        post(cluster, "later", host_name="fms-02")
+        follower[1](lambda names: names[-2:] == ["first", "later"] and names.count("first") == 3)
+
+    def test_it_outlives_the_leader_and_the_gateway(self, cluster, follower):
+        cluster.kill_leader()
+        cluster.restart("a")
+        post(cluster, "second", host_name="fms-02")
+        follower[1](lambda names: names[-1] == "second")
+
+    def test_after_its_death_the_next_command_continues_at_once(self, cluster, follower):
+        end = cluster.replay(token=cluster.token)[-1]["sequence"]
+        until(lambda: position(cluster, "second-host") > end, TIMEOUT, "it acknowledges")
+        follower[0].end(signal.SIGKILL)
+        post(cluster, "third", host_name="fms-02")
+        # A lease lasts for 60 s.
+        assert ids(replay(cluster, "second-host", "--wait", "20").rows) == ["third"]
+
+    def test_other_selections_and_an_unknown_name_are_refused(self, cluster):
+        for flags in ("--from 0", "--until 5", "--newest 1", "--filter running", "--query a", "--removals"):
+            assert flags.split()[0] in replay(cluster, "second-host", *flags.split(), code=2).stderr
+        assert "no subscription of that name" in replay(cluster, "unknown", code=1).stderr
