@@ -1,5 +1,6 @@
 """Errors and warnings of `init`, `verify` and `compact`: they name the cause, and only a true one."""
 
+import re
 import shutil
 from types import SimpleNamespace
 
@@ -43,16 +44,27 @@ class TestLaggingReaders:
         add_lagging_readers(server)
         assert "warning" not in server.run("compact", "--dry-run").output
 
-    def test_compact_warns_of_a_lag_of_an_audit_event(self, server):
-        server.append([event("unread")])
+    def test_compact_does_not_warn_of_an_unread_revision_that_stays(self, server):
+        server.append([event("unread"), event("first", notes=["revised"])])
+        done = server.run("compact", "--dry-run", "--json")
+        assert (done.json["events_gone"], done.json["readers"]) == (1, [])
+        assert "warning" not in server.run("compact", "--dry-run").output
+
+    def test_compact_warns_of_an_unread_revision_that_goes(self, server):
+        server.append([event("unread", notes=["revised"])])
         output = server.run("compact", "--dry-run").output
-        assert "warning: sink hook" in output
-        assert "warning: subscription reader" in output
+        for reader in ("sink hook", "subscription reader"):
+            assert re.search(f"warning: {reader}: .*will miss 1 unread revision that", output), output
 
     def test_compact_also_warns_a_caller_who_cannot_see_that_event(self, server):
         limited = ("--kind", "admin", "--name", "limited", "--application", "planox2", "--reach", "own")
         token = server.run("token", "create", *limited, "--json").json["token"]
         assert "warning: sink hook" in server.run("compact", "--dry-run", token=token).output
+
+    def test_a_run_without_a_preview_warns_of_readers_that_lag(self, server):
+        output = server.run("compact", "--wait").output
+        assert "warning: sink hook" in output
+        assert "warning: subscription reader" in output
 
 
 class TestVerify:

@@ -144,7 +144,7 @@ def test_a_store_without_an_archive_is_told_why_nothing_is_freed(server):
         for expected in ("20 revisions", "(all events remain)", words, "preallocated"):
             assert expected in text
         assert "upgrade finish" not in text
-        assert "sent again counts as new" in text
+        assert "sent again counts as new" not in text
 
 
 def test_an_open_segment_of_an_earlier_size_is_counted(start_cluster):
