@@ -330,20 +330,6 @@ class RollingUpgrade:
 class TestFrom_0_6_0(RollingUpgrade):
     version = "0.6.0"
 
-    # These steps need newer formats than the release's.
-    test_finish_is_refused_with_old_nodes = None
-    test_the_status_and_finish_name_the_old_nodes = None
-    test_the_log_keeps_its_rules_and_an_old_gateway_delays_finish = None
-    test_finish_is_refused_while_a_node_is_not_heard = None
-    test_the_upgrade_is_finished_once_though_the_leader_is_killed = None
-    test_an_old_node_is_refused_after_finish = None
-    test_an_old_gateway_is_refused_after_finish = None
-
-    def test_there_is_nothing_to_finish(self, cluster):
-        formats = (cluster.origin.protocol, cluster.origin.rules)
-        assert (newest("protocol"), newest("rules")) == formats, "restore the steps above, and delete this one"
-        assert "already" in cluster.finish()
-
 
 @pytest.mark.long_only
 class TestFrom_0_5_0(RollingUpgrade):
