@@ -25,7 +25,7 @@ OPERATOR = ["*", "monitors/*", "holds/*"]
 PERMISSIONS = ["*", "audit_events_fmp/*", "audit_events_fmp/revise", "events/*", "users/update", "tokens/*"]
 START = datetime.now(UTC) - timedelta(hours=2)
 # They differ between any two responses.
-SHARED = {"request_id", "as_of"}
+SHARED = {"request_id", "as_of", "oldest_unread_age_seconds"}
 
 
 def run(unique_id, script, minute, error):
@@ -156,6 +156,7 @@ class Shop:
             ("POST", "/api/v1/applications/update", {"slug": slug, "time_zone": "Asia/Tokyo"}),
             ("POST", "/v1/subscriptions", {"name": name, "from": 0}),
             ("GET", f"/v1/subscriptions/{name}/events", None),
+            ("POST", f"/v1/subscriptions/{name}/reset", {"from": 0}),
             ("DELETE", f"/v1/subscriptions/{name}", None),
             ("GET", f"/v1/export?format=csv&application={slug}", None),
             ("POST", "/v1/monitors", {"name": shared_name, "query": f"script:{script}"} | scope),

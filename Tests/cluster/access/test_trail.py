@@ -126,6 +126,7 @@ class TestEveryChange:
         token = cluster.call("POST", "/api/v1/tokens/create", {"application": "shop"})["data"]["token"]
         walk("POST /v1/subscriptions", {"name": "feed", "q": token}, "shop", token=token, reach=(None, "own"))
         assert token not in json.dumps(walk.record)
+        walk("POST /v1/subscriptions/{name}/reset", {"from": 0}, "shop", "feed", token)
         walk("DELETE /v1/subscriptions/{name}", None, "shop", "feed", token, reach=("own", None))
         address = f"http://127.0.0.1:{cluster.port}/nothing"
         sink = {"name": "siem", "kind": "webhook", "address": f"{address}?key=hidden"}
@@ -268,8 +269,9 @@ class TestEveryChange:
             for method, operation in methods.items()
             if "x-recorded" in operation
         }
-        # The tests of upgrades and of invitations see the records of these.
-        assert recorded - {f"POST /v1/cluster/{name}" for name in ("upgrade", "invitations", "join")} == walk.seen
+        # The tests of upgrades, invitations and stopped compactions see the records of these.
+        elsewhere = ("cluster/upgrade", "cluster/invitations", "cluster/join", "compactions/stop")
+        assert recorded - {f"POST /v1/{path}" for path in elsewhere} == walk.seen
 
 
 def test_roles_in_two_applications_give_each_its_own_record(server):

@@ -49,7 +49,7 @@ def new_token(box, name):
 class TestCommands:
     def test_every_noun_lists_alone_and_in_both_numbers(self, box):
         nouns = "token user role application notification incident hold target sink subscription member"
-        for noun in (*nouns.split(), "monitor", "script", "event", "alert", "setting"):
+        for noun in (*nouns.split(), "monitor", "script", "event", "alert", "setting", "compaction"):
             box.run(noun).expect(0)
             box.run(f"{noun}s", "list", "--json").expect(0)
         for noun in nouns.split():

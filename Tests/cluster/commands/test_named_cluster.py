@@ -129,6 +129,8 @@ class TestNotices:
             "sink pause none",
             "sink delete none",
             "subscription delete none",
+            "subscription reset none --from 0",
+            "compaction stop",
             "sink update none --no-search",
             "sink resume none --from 0",
             "sink dismiss none",

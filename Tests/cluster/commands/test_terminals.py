@@ -97,6 +97,7 @@ OTHERS = [
     *((noun, "list") for noun in ("user", "token", "role", "application", "sink", "subscription")),
     *(("monitor", "list"), ("monitor", "preview", "--all-scripts"), ("incidents",), ("scripts",)),
     ("scripts", "dismiss", NAME),
+    ("compaction", "list"),
     ("can", f"{NAME}@example.com"),
     ("user", "delete", f"{NAME}@example.com"),
     ("append", "unknown.ndjson", "--application", "planox2"),

@@ -129,7 +129,7 @@ class Sweep:
         elif operation.path == "/v1/scripts/detail":
             wanted += ["file_name", "script_name"]
         elif "/subscriptions/" in operation.path and not is_removal:
-            values["lease"] = self.lease
+            values |= {"lease": self.lease, "from": 0}
             wanted.append("lease")
         elif operation.path.endswith(("/erase", "/erasures")):
             values["unique_id"] = "0-7"

@@ -53,6 +53,8 @@ class Request:
 
 def edge_values(name: str, schema: Values) -> list[Any]:
     """The values to try for one parameter."""
+    if name == "from" and "anyOf" in schema:
+        return [*WRONG_TYPES, *NUMBERS, *TEXTS, *TIMES, "2199-12", f"{10**6}d", f"{2**64}d", "9" * 65]
     if "anyOf" in schema or schema.get("type") == "array":
         items = [*TEXTS, "a" * 255, "a" * 256, *(FILTERS if name == "filters" else [])]
         lists = [["not_host_name:" + "\x01" * 241] * count for count in (16, 17, 64, 65, 256)]

@@ -32,9 +32,10 @@ OF_THE_CLUSTER = (
     | operations("POST /api/v1/services/", "index deploy withdraw")
     | operations("POST /api/v1/routes/", "index deploy withdraw")
     | operations("GET /v1/", "sso mail retention cluster/settings cluster/members cluster/segments cluster/files")
+    | {"GET /v1/compactions"}
     | operations("PUT /v1/", "sso mail")
     | operations("DELETE /v1/", "sso mail retention")
-    | operations("POST /v1/", "sso/test mail/test compactions retention")
+    | operations("POST /v1/", "sso/test mail/test compactions compactions/stop retention")
     | operations("POST /v1/cluster/", "settings transfer upgrade seal backups backups/retire anchor")
     | operations("POST /v1/cluster/", "invitations members members/move members/promote members/remove")
 )
@@ -94,7 +95,10 @@ def subscriptions(owner: Owner) -> Iterator[Case]:
         yield Case("POST /v1/subscriptions", {"name": owner.name})
     yield Case("GET /v1/subscriptions/{name}/events", query=f"lease={LEASE}")
     yield Case("POST /v1/subscriptions/{name}/acknowledge", {"lease": LEASE, "sequence": 1})
-    yield Case("DELETE /v1/subscriptions/{name}", query="application=payroll" if owner.scope else "")
+    named = "application=payroll" if owner.scope else ""
+    for is_dry_run in (True, False):
+        yield Case("POST /v1/subscriptions/{name}/reset", {"from": 0, "dry_run": is_dry_run}, named)
+    yield Case("DELETE /v1/subscriptions/{name}", query=named)
 
 
 def monitors_and_targets(owner: Owner) -> Iterator[Case]:
