@@ -67,7 +67,10 @@ def check_count(told: int, entries: list[Entry], reader: Credential, query: Quer
 def check_figures(model: Model, subscription: Reader, answer: Any) -> None:
     reader, query = model.credentials[subscription.credential], subscription.query
     old, new = answer["previous_sequence"], answer["next_sequence"]
-    expect(old, subscription.position, "a reset names a wrong previous position", "truthful")
+    # A subscription that begins at the end also begins after the record of its creation.
+    passed = model.log[min(old, subscription.position) : max(old, subscription.position)]
+    revisions = [entry.sequence for entry in passed if entry.content]
+    expect(revisions, [], "a reset names a wrong previous position", "truthful")
     check_count(answer["read_again"], model.log[new:old], reader, query)
     check_count(answer["skipped"], model.log[old:new], reader, query)
     causes = {entry.state for entry in model.log[min(old, new) :] if reader.reaches(entry)}
@@ -172,10 +175,14 @@ def reset_table(world: World, when: When | None = None) -> None:
     def send(start: When, is_dry_run: bool = False) -> Any:
         return send_reset(world, table.name, table.reader, {"from": start, "dry_run": is_dry_run})
 
+    retention.compare_log(world)
     position = expect_status(send(0, is_dry_run=True), 200).json["previous_sequence"]
     if position < model.end:
         expect_status(send(world.random.randint(position + 1, model.end)), 400)
-    when = world.random.choice((0, BEFORE_ALL, world.random.randint(0, position))) if when is None else when
+    if when is None:
+        # A time passes the expired records with which a log begins, and that could be a move forward.
+        earliest = BEFORE_ALL if model.live()[0].sequence <= position else 0
+        when = world.random.choice((0, earliest, world.random.randint(0, position)))
     answer = expect_status(send(when), 200).json
     world.sync()
     check_start(model, when, answer["next_sequence"])
