@@ -150,8 +150,8 @@ class TestCopies:
         options = expiring(1, "--sink-secrets", str(scratch / "secrets"), "--sink-allow", "127.0.0.1")
         server = start_cluster(**options | {"token_flags": ("--application", "planox2")})
         with receivers.Receiver(allocate(1), lambda _, body: json.loads(body)) as receiver:
-            line = replaced(guide("sink create", "replay"), {"https://example.com": f"http://127.0.0.1:{receiver.port}"})
-            server.run(*line.split()[1:], "--batch")
+            flags = ("--kind", "webhook", "--removals", "--from", "0", "--batch")
+            server.run("sink", "create", "copy", f"http://127.0.0.1:{receiver.port}/hook", *flags)
             assert server.call("POST", SUBSCRIPTIONS, COPY, token=server.token)["removals"]
             consumer = Consumer(server, scratch / "consumer")
             yield Copies(server, consumer, receiver, rng)

@@ -5,8 +5,9 @@ import json
 import pytest
 from support import readers
 from support.cluster import TIMEOUT
-from support.guides import replaced
+from support.guides import guide, replaced
 from support.harness import until
+from support.program import daybook
 from support.receivers import SECRET, Receiver, wait_for, webhook
 from support.terminal import Terminal
 from support.wire import event
@@ -37,14 +38,22 @@ class TestWaitingSink:
             server.run("sink", "delete", "hook")
 
 
+def of_the_help():
+    examples = daybook("sink", "create", "--help").stdout.partition("examples:\n")[2]
+    return "\n".join(line for line in examples.splitlines() if "splunk" not in line)
+
+
+def of_the_guide():
+    return guide("sink create", "replay")
+
+
+@pytest.mark.parametrize("recipe", [of_the_help, of_the_guide])
 @pytest.mark.cluster(flags=("--sink-allow", "127.0.0.1"))
-def test_the_recipe_in_the_help_delivers_on_a_new_server(server, scratch):
+def test_the_recipe_delivers_on_a_new_server(server, scratch, recipe):
     """Only the receiver's address differs, which is a private one here."""
-    examples = server.offline("sink", "create", "--help").stdout.partition("examples:\n")[2]
-    recipe = "\n".join(line for line in examples.splitlines() if "splunk" not in line)
     terminal = Terminal(scratch, server.port)
     terminal.variables |= server.client_variables()
     server.append([event("failed", notes=["error"])])
     with Receiver(readers.sink_port(server), lambda _, body: [json.loads(body)["unique_id"]]) as receiver:
-        terminal.run(replaced(recipe, {"https://example.com": f"http://127.0.0.1:{receiver.port}"}))
+        terminal.run(replaced(recipe(), {"https://example.com": f"http://127.0.0.1:{receiver.port}"}))
         wait_for(receiver, ["failed"], TIMEOUT, "the receiver")
