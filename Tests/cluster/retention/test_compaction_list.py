@@ -24,9 +24,12 @@ class TestList:
         assert cluster.call("GET", "/v1/compactions") == {"runs": [], "next": None}
         assert "permission-denied" in cluster.run("compaction", "list", token=cluster.token, code=1).stderr
 
-    def test_a_run_by_hand_has_its_author_and_figures(self, cluster):
-        for turn in range(3):
-            record(cluster, *IDS, notes=[f"turn {turn} " * 40])
+    def test_a_run_by_hand_has_its_author_and_figures(self, cluster, rng):
+        for _ in range(3):
+            # A stub is larger than a revision that compresses well.
+            cluster.append(
+                event(name, application=APPLICATION, notes=[rng.randbytes(200).hex()]) for name in IDS
+            )
         cluster.run("compact", "--wait")
         (run,) = runs(cluster)
         assert summary(run) == ("latest", False, "completed", 2 * len(IDS))
