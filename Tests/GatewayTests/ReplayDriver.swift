@@ -110,7 +110,7 @@ extension ExchangeAction {
         case .end: "end"
         case .abort: "abort"
         case .forward: "forward"
-        case .ask: "ask"
+        case .ask, .askUntil: "ask"
         case .append: "append"
         case .compute: "compute"
         case .carryOut: "carry out"

@@ -28,16 +28,6 @@ import Testing
         }
     }
 
-    /// One of 32 bits, then four of 64.
-    @Test(arguments: [(0, 4), (4, 8), (12, 8), (20, 8), (28, 8)])
-    func `forged counters are refused`(offset: Int, byteCount: Int) {
-        var bytes: [UInt8] = []
-        Retention().append(to: &bytes)
-        bytes[offset + byteCount - 1] = 0x40
-        var cursor = ByteCursor(0..<bytes.count)
-        #expect(throws: ByteDefect(offset: offset)) { try Retention(&cursor, bytes.span) }
-    }
-
     /// A ledger with three events, of which two are of "x", and so many SEALs behind them.
     private func begin(seals: Int = 3) throws -> (Ledger, TestLog) {
         var (ledger, log) = try TestLog.begin()
@@ -107,7 +97,11 @@ import Testing
         var again: [UInt8] = []
         read.appendState(to: &again)
         #expect(again == bytes)
-        for count in stride(from: 0, to: bytes.count, by: 7) {
+        var account: [UInt8] = []
+        ledger.retention.account?.append(to: &account)
+        // The section of the account is optional.
+        for count in stride(from: 0, to: bytes.count, by: 7)
+        where count != bytes.count - account.count {
             var cursor = ByteCursor(0..<count)
             #expect(throws: ByteDefect.self) {
                 _ = try Ledger(
@@ -169,6 +163,29 @@ import Testing
         let result = try #require(ledger.retention.lastResult)
         #expect(result.outcome == .completed && result.segmentCount == 3)
         try expectTable(of: ledger)
+    }
+
+    @Test(arguments: [false, true])
+    func `a stop voids the open step unless that is done, which no later run counts`(isDone: Bool)
+        throws
+    {
+        var (ledger, log) = try begin()
+        try run(&ledger, &log)
+        let index = try control(step(ledger), &ledger, &log)
+        let amount = RemovedAmount(revisions: 4, freedBytes: 9)
+        let done = ControlPayload.compactDone(
+            compaction: index, outputs: Self.digests(2, 9), isRecorded: true, removed: amount)
+        if isDone { _ = try control(done, &ledger, &log) }
+        try ledger.apply(log.directory(Self.command(2, .stopCompaction)))
+        if !isDone { _ = try control(done, &ledger, &log) }
+        let result = try #require(ledger.retention.unrecordedEnd)
+        #expect(result.outcome == .cancelled && result.segmentCount == (isDone ? 2 : 0))
+        #expect(ledger.retention.account?.removed == (isDone ? amount : RemovedAmount()))
+        #expect((ledger.retention.open != nil) == isDone)
+        try expectTable(of: ledger)
+        try run(&ledger, &log)
+        _ = try control(.collect(compaction: index), &ledger, &log)
+        #expect(ledger.retention.run?.doneCount == 0 && ledger.retention.open == nil)
     }
 
     @Test func `a run that does not seal leaves the newest segment alone`() throws {

@@ -48,6 +48,8 @@ import Testing
         // Readers of everything are asked for as ever.
         case .query where ["query 5", "query 6"].contains(sample.name):
             [sample.payload.count - 8 - Sample.reach.application.count]
+        // Under older rules a report ends before its amount.
+        case .compactionReport where sample.payload.first == 11: [sample.payload.count - 16]
         case .nodeHealth: [Sample.written { Sample.health.append(to: &$0, speaking: .v3) }.count]
         default: []
         }

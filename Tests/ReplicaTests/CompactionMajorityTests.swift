@@ -310,6 +310,7 @@ struct CompactionMajorityTests {
                     Frame.headerByteCount..<frame.bytes.count, frame.bytes.span) : nil
         }
         #expect(
-            reports == [CompactionReport(compaction: open.index, stage: made(node))])
+            reports.map(\.compaction) == [open.index] && reports.map(\.stage) == [made(node)])
+        #expect(reports.first?.removed?.revisions ?? 0 > 0)
     }
 }

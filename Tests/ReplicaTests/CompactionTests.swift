@@ -98,7 +98,8 @@ struct CompactionTests {
         #expect(history[2].contains("\"revision\":3") && !history[2].contains("compacted"))
         // Replay leaves out what is gone, and nothing else.
         let after = try replay(&node)
-        try #require(after.count == 4)
+        try #require(after.count == 5)
+        #expect(after[4].contains("\"result\":\"completed\",\"revisions_removed\":2,"))
         #expect(after.prefix(2).elementsEqual([before[1], before[3]]))
         #expect(after[2].contains("\"action\":\"a\""))
         #expect(after[3].contains("\"action\":\"audit_events_fmp/remove\""))
@@ -256,7 +257,7 @@ struct CompactionTests {
         #expect(outputs.count > stepCount)
         #expect(outputs.prefix(stepCount).allSatisfy { !inputs.contains($0) })
         #expect(outputs.dropFirst(stepCount).allSatisfy(inputs.contains))
-        #expect(try replay(&node).count { !$0.contains("audit_events_fmp/remove") } == 2)
+        #expect(try replay(&node).count { !$0.contains("\"written_by\":\"compaction\"") } == 2)
     }
 
     // MARK: - Questions

@@ -6,7 +6,7 @@ import JSON
 extension Listing {
     static let all: [Listing] = [
         tokens, users, roles, applications, notifications, incidents, holds, targets, sinks,
-        subscriptions, members,
+        subscriptions, members, compactions,
     ]
 
     static let tokens: Listing = .init(
@@ -62,6 +62,11 @@ extension Listing {
         noun: "subscription", operand: ("NAME", "warehouse"),
         pages: array("subscriptions", at: "/v1/cluster/subscriptions"),
         id: { "\($0["application"])/\($0["name"])" }, names: { [$0.name("name")] })
+
+    private static let compactions: Listing = .init(
+        noun: "compaction", operand: ("STARTED", "2026-03-01T02:00:00Z"),
+        pages: CompactionCommand.pages,
+        id: { $0["sequence"] }, names: { [SinkCommand.seconds($0["started_at"])] })
 
     private static let members: Listing = .init(
         noun: "member", operand: ("NODE", "1"), pages: array("members", at: "/v1/cluster/members"),

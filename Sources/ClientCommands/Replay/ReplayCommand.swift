@@ -88,9 +88,10 @@ package enum ReplayCommand {
             client: client, query: query, output: output,
             patience: Patience(seconds: wait))
         try run.carryOut()
-        if let time = query.fromTime, !run.hasRows {
+        if query.fromTime != nil, !run.hasRows {
             Warnings.print(
-                "note: no revision that is selected was recorded since \(Printable.text(time))")
+                "note: no revision matches; --from goes by when Daybook recorded it, --since by its start"
+            )
         }
         return .done
     }

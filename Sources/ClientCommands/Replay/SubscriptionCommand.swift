@@ -1,7 +1,6 @@
 import Bytes
 package import CommandLine
 import JSON
-import Linux
 
 /// `daybook subscription …`: the readers whose positions the log keeps.
 package enum SubscriptionCommand {
@@ -26,7 +25,7 @@ package enum SubscriptionCommand {
             details: """
                 BEHIND counts all sequences from NEXT to the end of the log, including events that
                 do not match or have expired. OLDEST UNREAD is the age of the first revision that
-                does match. An application's token sees only its own.
+                does match. Requires an administrator token.
                 """,
             flags: Flag.connection + [.json],
             examples: ["daybook subscription list", "daybook subscription list --json"], run: list),
@@ -85,7 +84,16 @@ package enum SubscriptionCommand {
         object.member("dry_run", arguments.isSet("dry-run"), to: &body)
         object.close(to: &body)
         TypedTimeNote.print(arguments, try HTTPClient(arguments))
-        var request = IdempotentRequest.post(try target(arguments, "/reset"), body)
+        let name = arguments.positional[0]
+        var path = "/v1/subscriptions/\(PercentEncoding.encode(name))/reset"
+        do {
+            path = try target(arguments, "/reset")
+        } catch let failure as CommandFailure
+            where failure.slug == "permission-denied" && !name.contains("/")
+        {
+            // An application's token may not list all subscriptions, and means its own.
+        }
+        var request = IdempotentRequest.post(path, body)
         request.newFeature = "`subscription reset`"
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let response = try JSONAnswer(body)
@@ -117,24 +125,16 @@ package enum SubscriptionCommand {
         return try HTTPClient.show(request, arguments) { _ in "deleted\n" }
     }
 
-    /// The address of the subscription that the operand means. A token that may not list those of
-    /// all applications means its own.
+    /// The address of the subscription that the operand means.
     private static func target(_ arguments: Arguments, _ action: String = "") throws -> String {
-        var name = arguments.positional[0]
-        var query = ""
-        do {
-            let row = try Listing.find(in: [.subscriptions], arguments).row
-            name = row["name"]
-            if let application = row.name("application") {
-                // An older gateway would ignore the application, and take the token's own of that name.
-                query = "?strict=true&application=\(PercentEncoding.encode(application))"
-            } else {
-                try requireNoApplication(try HTTPClient(arguments))
-            }
-        } catch let failure as CommandFailure
-            where failure.slug == "permission-denied" && !name.contains("/")
-        {}
-        return "/v1/subscriptions/\(PercentEncoding.encode(name))\(action)\(query)"
+        let row = try Listing.find(in: [.subscriptions], arguments).row
+        let path = "/v1/subscriptions/\(PercentEncoding.encode(row["name"]))\(action)"
+        guard let application = row.name("application") else {
+            try requireNoApplication(try HTTPClient(arguments))
+            return path
+        }
+        // An older gateway would ignore the application, and take the token's own of that name.
+        return path + "?strict=true&application=\(PercentEncoding.encode(application))"
     }
 
     /// A request that names no application means the subscription of the token's own.
@@ -149,17 +149,7 @@ package enum SubscriptionCommand {
     }
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
-        do {
-            return try list("/v1/cluster/subscriptions", arguments)
-        } catch let failure as CommandFailure where failure.slug == "permission-denied" {
-            guard let code = try? list("/v1/subscriptions", arguments) else { throw failure }
-            Warnings.print("note: this token sees only the subscriptions of its application")
-            return code
-        }
-    }
-
-    private static func list(_ target: String, _ arguments: Arguments) throws -> ExitCode {
-        try HTTPClient.show(HTTPRequest(target: target), arguments) {
+        try HTTPClient.show(HTTPRequest(target: "/v1/cluster/subscriptions"), arguments) {
             body throws(CommandFailure) in
             let response = try JSONAnswer(body)
             var table = Table([

@@ -34,9 +34,8 @@ struct SubscriptionReplay: ~Copyable {
         guard let flag = given.first(where: { !allowedFlags.contains($0) }) else { return }
         let remedy =
             flag == "from"
-            ? "move it with `daybook subscription reset`"
-            : "its conditions are set when it is created"
-        throw UsageError("--\(flag) does not go with --subscription: \(remedy)")
+            ? ": move it with `daybook subscription reset`" : ", which decides what is printed"
+        throw UsageError("--\(flag) does not go with --subscription\(remedy)")
     }
 
     /// Runs on one host share a lease, so that none has to wait for that of the one before it to end.
@@ -112,7 +111,7 @@ struct SubscriptionReplay: ~Copyable {
         } catch  where error.slug == "no-such-subscription" {
             throw CommandFailure(
                 .refused,
-                "this token's application has no subscription of that name: see `daybook subscription list`"
+                "this token's application has no subscription of that name: use the token that created it"
             )
         } catch {
             let isHeld = waitsForLease && error.slug == "subscription-in-use"

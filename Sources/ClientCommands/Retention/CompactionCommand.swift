@@ -28,18 +28,23 @@ package enum CompactionCommand {
             isDestructive: { _ in true }, run: stop),
     ]
 
-    private static func list(_ arguments: Arguments) throws -> ExitCode {
+    static func pages(_ arguments: Arguments, _ visit: Listing.Visitor) throws {
         let client = try HTTPClient(arguments)
-        var all = CompactionListView()
-        var pages = PageWatch()
+        var (watch, next) = (PageWatch(), String?.none)
         repeat {
             var request = HTTPRequest(
-                target: "/v1/compactions?limit=1000" + (all.next.map { "&before=\($0)" } ?? ""))
-            request.newFeature = "`compaction list`"
-            let page = CompactionListView(try JSONAnswer(try client.answer(to: request)))
-            (all.runs, all.next) = (all.runs + page.runs, page.next)
-            try pages.advance(to: page.next.map { "\($0)" })
-        } while all.next != nil
+                target: "/v1/compactions?limit=1000" + (next.map { "&before=\($0)" } ?? ""))
+            request.newFeature = "a list of compactions"
+            let page = try JSONAnswer(try client.answer(to: request))
+            try visit(page, page.elements("runs", page.document.root))
+            next = CompactionListView(page).next.map { "\($0)" }
+            try watch.advance(to: next)
+        } while next != nil
+    }
+
+    private static func list(_ arguments: Arguments) throws -> ExitCode {
+        var all = CompactionListView()
+        try pages(arguments) { response, _ in all.runs += CompactionListView(response).runs }
         StandardStream.output.write(
             arguments.isSet("json") ? all.json + [0x0A] : Array(table(all.runs).utf8))
         return .done
@@ -68,6 +73,9 @@ package enum CompactionCommand {
         request.newFeature = "`compaction stop`"
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let run = CompactionView.Run(try JSONAnswer(body))
+            guard run.state == "cancelled" else {
+                return "the compaction had ended already: see `daybook compaction list`\n"
+            }
             let removed =
                 run.removed.revisions.map { count in
                     let freed = run.removed.freedBytes ?? 0

@@ -72,6 +72,11 @@ enum CompactionPreview {
             warnings =
                 (isDryRun ? response.texts("warnings", root) : [])
                 + response.texts("lagging_readers", root)
+            if !isDryRun, !warnings.isEmpty {
+                warnings.append(
+                    "a preview, such as `daybook compact --dry-run`, says which of these readers lose any"
+                )
+            }
         } catch {
             // An older gateway lacks the route.
             if isDryRun, let order = CompactionOrder(policy, sealsFirst: false),

@@ -153,7 +153,7 @@ extension Ledger {
             let next: RemovalBaseline = baseline(after: step, isRecorded: isRecorded)
             guard retention.done(index, outputs: outputs) else { return }
             baseline = next
-            if step.isStepOfRun { retention.account?.add(removed) }
+            if step.isStepOfRun { retention.account?.add(removed, at: index) }
             if let lastRecord { noteRestart(in: lastRecord, of: entry, step: index) }
             // Removal records may be among the lost entries.
             if step.dropsDamaged, outputs != step.inputs { restartBaseline(.dropDamaged) }

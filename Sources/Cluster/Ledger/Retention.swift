@@ -394,7 +394,7 @@ package struct Retention: Equatable, Sendable {
     mutating func undoCompactions(after kept: LogIndex, at header: EntryHeader) {
         open = nil
         compactedThrough = header.index
-        forgetRemovedAmount()
+        if account?.lastStep ?? .zero > kept { forgetRemovedAmount() }
         if let run {
             end(run, .stopped, at: header.timestamp)
         } else if lastResult?.run ?? .zero > kept {

@@ -10,12 +10,15 @@ package struct RunAccount: Equatable, Sendable {
     package internal(set) var removed: RemovedAmount?
     /// The segments that the run set out to do; 0 if some of its steps were undone.
     package internal(set) var segmentCount: UInt64 = 0
+    /// The COMPACT entry of its last step that was done.
+    var lastStep: LogIndex = .zero
     var isEndRecorded: Bool = false
 
     private static let tag: UInt8 = StateSection.runAccount.rawValue
 
     /// Adds a step that is done.
-    mutating func add(_ step: RemovedAmount?) {
+    mutating func add(_ step: RemovedAmount?, at index: LogIndex) {
+        lastStep = index
         guard let sum = removed, let step else { return removed = nil }
         removed = RemovedAmount(
             revisions: sum.revisions &+ step.revisions,
@@ -28,14 +31,17 @@ package struct RunAccount: Equatable, Sendable {
         _ = try cursor.take(1)
         let removed = try cursor.flag(bytes) ? try RemovedAmount(&cursor, bytes) : nil
         let count: UInt64 = try cursor.integer(bytes)
+        let lastStep = LogIndex(try cursor.integer(bytes))
         return RunAccount(
-            removed: removed, segmentCount: count, isEndRecorded: try cursor.flag(bytes))
+            removed: removed, segmentCount: count, lastStep: lastStep,
+            isEndRecorded: try cursor.flag(bytes))
     }
 
     func append(to bytes: inout [UInt8]) {
         bytes += [Self.tag, removed == nil ? 0 : 1]
         removed?.append(to: &bytes)
         bytes.append(littleEndian: segmentCount)
+        bytes.append(littleEndian: lastStep.value)
         bytes.append(isEndRecorded ? 1 : 0)
     }
 }

@@ -46,7 +46,7 @@ extension SliceReading {
             let joined: Range<Sequence> = join(sequences, as: .leftOutExpired)
             return keep(joined, rowFrom: found.rows.count, as: .leftOutExpired)
         }
-        guard sequences.upperBound > options.rowsFrom else { return }
+        guard sequences.upperBound > options.rowsFrom, filter.uniqueID == nil else { return }
         let shown: Range<Sequence> =
             max(sequences.lowerBound, options.rowsFrom)..<sequences.upperBound
         let joined: Range<Sequence> = join(shown, as: .expired)

@@ -13,7 +13,7 @@ extension ClusterClient {
     /// does not care where slices end.
     package mutating func query(
         _ consistency: Query.Consistency, _ subject: Query.Subject, anywhere: Bool = false,
-        readsAhead: Bool = false, exchange: ExchangeID, now: Instant
+        readsAhead: Bool = false, until limit: Instant = .never, exchange: ExchangeID, now: Instant
     ) {
         var subject = subject
         if readsAhead, !anywhere, case .slice(var request) = subject {
@@ -25,11 +25,12 @@ extension ClusterClient {
         }
         if readAhead?.exchange == exchange { abandon(exchange) }
         let query = Query(id: takeID(), consistency: consistency, subject: subject)
-        enqueue(query, anywhere: anywhere, isPart: false, exchange, now: now)
+        enqueue(query, anywhere: anywhere, isPart: false, until: limit, exchange, now: now)
     }
 
     private mutating func enqueue(
-        _ query: Query, anywhere: Bool, isPart: Bool, _ exchange: ExchangeID, now: Instant
+        _ query: Query, anywhere: Bool, isPart: Bool, until limit: Instant = .never,
+        _ exchange: ExchangeID, now: Instant
     ) {
         let isScan =
             switch query.subject {
@@ -41,8 +42,8 @@ extension ClusterClient {
         queries.store(
             PendingQuery(
                 exchange: exchange, query: query,
-                deadline: now.advanced(byNanoseconds: deadlineNanoseconds),
-                extendsUntil: now.advanced(byNanoseconds: 4 * deadlineNanoseconds),
+                deadline: min(now.advanced(byNanoseconds: deadlineNanoseconds), limit),
+                extendsUntil: now.advanced(byNanoseconds: 4 * deadlineNanoseconds), limit: limit,
                 queuedInRound: scanRound, isScan: isScan && !isShort, isShort: isShort,
                 goesAnywhere: anywhere, isPart: isPart))
     }
@@ -289,9 +290,11 @@ extension ClusterClient {
             } else {
                 pending.takesTurns && pending.queuedInRound < scanRound ? scanAnsweredAt : nil
             }
-        guard let progressAt else { return pending.deadline }
+        guard let progressAt else { return min(pending.deadline, pending.limit) }
         let start: Instant = min(progressAt, pending.extendsUntil)
-        return max(pending.deadline, start.advanced(byNanoseconds: deadlineNanoseconds))
+        return min(
+            max(pending.deadline, start.advanced(byNanoseconds: deadlineNanoseconds)), pending.limit
+        )
     }
 
     mutating func giveUpQueries(now: Instant) {

@@ -12,6 +12,8 @@ struct PendingQuery {
     var deadline: Instant
     /// From then on, waiting no longer moves the deadline.
     let extendsUntil: Instant
+    /// The caller's own deadline, which nothing moves.
+    var limit: Instant = .never
     /// `ClusterClient.scanRound` when it began to wait for a node.
     var queuedInRound: UInt64
     /// It reads a stretch of the log, and does not wait for news.

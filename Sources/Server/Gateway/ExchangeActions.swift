@@ -33,6 +33,10 @@ extension GatewayServer {
             cluster.query(
                 consistency, subject, readsAhead: connection.readsAhead,
                 exchange: connection.exchangeID, now: now)
+        case .askUntil(let limit, let consistency, let request):
+            cluster.query(
+                consistency, .slice(request), until: limit, exchange: connection.exchangeID,
+                now: now)
         case .append(let record, let expected):
             guard hasRoomForEvent(on: .native, connection, now: now) else { return }
             cluster.append(

@@ -157,8 +157,7 @@ class TestSubscriptions:
         members = ("application", "name", "reach", "made_by", "next_sequence", "behind")
         assert cells[: len(members)] == [str(rows[0][member]) for member in members]
         assert cluster.ask("GET", "/v1/cluster/subscriptions", token=cluster.token).status == 403
-        own = cluster.run("subscription", "list", "--json", token=cluster.token).json["subscriptions"]
-        assert sorted(row["name"] for row in own) == ["all", "errors"]
+        assert "permission-denied" in cluster.run("subscription", "list", token=cluster.token, code=1).stderr
 
     def test_after_these_refusals_the_event_is_still_there(self, wide):
         wide.reader.token = wide.tokens["all"]

@@ -121,6 +121,11 @@ class TestReadersAfterExpiry:
         warning = cluster.run("replay").stderr
         assert f"(before sequence {readers.horizon}) may have expired" in warning, warning
 
+    def test_a_replay_of_one_event_has_no_ranges_of_others(self, readers):
+        for more in ("", "&removals=true"):
+            rows = readers.get(f"/v1/events?unique_id=absent&include_removed=true{more}").lines
+            assert not [row for row in rows if row.get("expired")]
+
     def test_include_removed_gives_ranges_also_from_inside_a_run(self, readers):
         for start in (0, readers.old[OLD[100]]["sequence"]):
             rows = readers.get(f"/v1/events?include_removed=true&from={start}").lines

@@ -67,7 +67,7 @@ function effectText(effect, segments, expired, isPreview) {
   const [events, freed] = [effect.whole_events_gone, freedBytes(segments, expired, effect)];
   const other = dataBytes(effect) + freed;
   return ` (${events ? `${plural(events, "event")} in all` : "all events remain"}). `
-    + (freed < 0 ? `The segments ${grows} ${size(-freed)}. ` : `The removal ${frees} ${size(freed)}. `)
+    + (freed <= 0 ? `The segments ${grows} ${size(Math.abs(freed))}. ` : `The removal ${frees} ${size(freed)}. `)
     + `The data ${other > 0 ? grows : shrinks} ${size(Math.abs(other))} apart from that, through ${other > 0 ? "indexing" : "compression"} that is done anyway.`;
 }
 
@@ -144,7 +144,7 @@ function runResult(run, nodes) {
   const ending = run.state === "completed" ? "is complete" : run.state === "cancelled" ? "was stopped" : `did not complete (${run.state})`;
   const expired = figures?.events_expired ?? 0;
   const freed = run.bytes_freed ?? (figures ? figures.bytes_before - figures.bytes_after : 0);
-  const count = figures ? expired + figures.events_compacted : run.revisions_removed;
+  const count = run.revisions_removed ?? (figures && expired + figures.events_compacted);
   const removed = typeof count === "number" ? `: ${plural(count, "revision")} removed${effectText(effect, freed, expired, false)}`
     : ". No running node has figures of it. Settings > Changes lists the segments that it changed.";
   return { text: `The compaction of ${whole(run.started_at)}, which ${PURPOSES[run.policy] ?? "deletes old events"}, ${ending}${removed}`,

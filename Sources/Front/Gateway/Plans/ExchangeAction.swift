@@ -11,6 +11,8 @@ package enum ExchangeAction: Sendable {
     case query(Query.Consistency, SliceRequest, anywhere: Bool)
     /// Send a query directly to the cluster, without sharing it through a `TailReader`.
     case ask(Query.Consistency, Query.Subject)
+    /// The same for a slice that is of no use after this time.
+    case askUntil(Instant, Query.Consistency, SliceRequest)
     case fetch(FetchItem)
     /// Send an encoded event to the leader. The reader gets the result as `ReadInput.receipt`.
     case append([UInt8], expected: Revision)

@@ -221,7 +221,7 @@ package struct LogAudit {
             if command.request.high == RunAccount.endRequest {
                 let record = try RecordView(
                     decoding: bytes, at: header.bodyRange.lowerBound, end: offset)
-                try retention.check(
+                retention.note(
                     endOfRun: String(decoding: bytes.copy(record.notes ?? 0..<0), as: UTF8.self))
             }
             retention.apply(command, at: header)

@@ -17,6 +17,7 @@ struct RemainsCheck {
         guard log.retention.isSettled else {
             throw Violation("a compaction or an erasure does not end")
         }
+        if let fault = log.retention.wrongEnd { throw Violation(fault) }
         for (sequence, row) in found.rows.enumerated() {
             try check(row, at: sequence, of: node)
         }

@@ -59,6 +59,10 @@ package struct RetentionModel {
     private var run: Run?
     /// The revisions that the newest run took; nil if the log cannot know.
     private var takenByRun: Int?
+    /// Says what is wrong with the record of some run's end; nil if all are right.
+    private(set) var wrongEnd: String?
+    /// The order of the newest run, or its last step that was done.
+    private var lastChangeOfRun: LogIndex = .zero
     private var highestBound = Int64.min
     /// The value that `highestBound` returns to if the run under way is abandoned.
     private var boundWithoutRun = Int64.min
@@ -190,6 +194,7 @@ package struct RetentionModel {
             else { return }
             self.open?.isDone = true
             doneCount += 1
+            if open.compaction.isStepOfRun { lastChangeOfRun = index }
             let gone = goneCount(rows)
             take(open, rows, records.flatMap(\.ranges))
             takenByRun = takenByRun.map { [count = goneCount(rows)] in $0 + count - gone }
@@ -222,14 +227,11 @@ package struct RetentionModel {
         (run, highestBound) = (nil, boundWithoutRun)
     }
 
-    /// The record of a run's end has the number of revisions that the run took, or none if that is unknown.
-    func check(endOfRun details: String) throws(Violation) {
+    /// The record of a run's end must have the number of revisions that the run took, unless that is unknown.
+    mutating func note(endOfRun details: String) {
         let expected = takenByRun.map { "\"revisions_removed\":\($0)," }
-        guard expected.map(details.contains) ?? !details.contains("revisions_removed") else {
-            throw Violation(
-                "a run took \(takenByRun.map(String.init) ?? "unknown") revisions, and records \(details)"
-            )
-        }
+        guard expected.map(details.contains) == false else { return }
+        wrongEnd = "a run took \(takenByRun ?? 0) revisions, and records \(details)"
     }
 
     private func goneCount(_ rows: [LogAudit.Row]) -> Int {
@@ -272,7 +274,7 @@ package struct RetentionModel {
 
     private mutating func begin(_ order: CompactionOrder, at header: EntryHeader) {
         guard run == nil else { return }
-        takenByRun = rules.recordsRunEnds ? 0 : nil
+        (takenByRun, lastChangeOfRun) = (rules.recordsRunEnds ? 0 : nil, header.index)
         let isBehindSeal = order.sealsFirst && lastSeal.next == header.index
         let bound = Int64(clamping: order.keptMicroseconds)
         let count = isBehindSeal ? ends.count : max(ends.count, 1) - 1
@@ -374,7 +376,8 @@ package struct RetentionModel {
     private mutating func undo(after kept: LogIndex, at header: EntryHeader) {
         reached.append(.compactionsUndone)
         if run != nil { highestBound = boundWithoutRun }
-        (open, run, takenByRun) = (nil, nil, nil)
+        if lastChangeOfRun > kept { takenByRun = nil }
+        (open, run) = (nil, nil)
         expiry.undo(after: kept)
         erasedBy = erasedBy.filter { $0.value <= kept }
         for (sequence, index) in takenBy where index > kept {

@@ -105,7 +105,8 @@ package struct CompactionCrashScript: CrashScript {
                 // `checkFiles` has checked the removal records.
                 let view = try RecordView(
                     decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
-                if bytes.copy(view.uniqueID) != Array(RemovalRecord.action.utf8) {
+                let action = String(decoding: bytes.copy(view.uniqueID), as: UTF8.self)
+                if action != RemovalRecord.action, action != CompactionOrder.endAction {
                     rows.append(.administration)
                 }
             case .stub: rows.append(.compacted)

@@ -45,8 +45,8 @@ package struct UnreadTimes: Sendable {
     }
 }
 
-/// Finds `UnreadTimes` for a list or for the metrics. It never fails, and marks from earlier requests
-/// keep it from reading a part of the log twice.
+/// Finds `UnreadTimes` for a list or for the metrics. It never fails, and continues from the marks of
+/// earlier requests. It looks again at a revision that it has found, which may have been removed.
 struct UnreadSearch: GatewayReader {
     typealias Continuation = @Sendable (UnreadTimes, GatewayState) -> RequestPlan
 
@@ -85,7 +85,7 @@ struct UnreadSearch: GatewayReader {
                 from: mark.searched.upperBound, until: logEnd, form: .records,
                 byteLimit: GatewayLimits.pageBytes, filter: filter)
             request.matchLimit = 1
-            return actions.append(.ask(.after(logEnd), .slice(request)))
+            return actions.append(.askUntil(deadline, .after(logEnd), request))
         }
         result.now = context.time.wall
         actions += [.noteUnread(marks), .carryOut(respond(result, state))]
