@@ -5,6 +5,7 @@ import ExportFormat
 import HTTPWire
 import JSON
 import Linux
+import PeerWire
 
 // Invariant: a page is acknowledged only after the output has taken all of its rows.
 
@@ -69,7 +70,7 @@ struct SubscriptionReplay: ~Copyable {
                 try output.write(lines, 0..<lines.count)
                 try output.waitUntilTaken()
             }
-            warnOfExpiry(page)
+            warnOfMissing(page)
             guard try acknowledge(page) else { continue }
             patience.progress()
             // An older gateway does not say whether more rows follow.
@@ -126,7 +127,9 @@ struct SubscriptionReplay: ~Copyable {
         }
     }
 
-    private mutating func warnOfExpiry(_ page: JSONAnswer) {
+    private mutating func warnOfMissing(_ page: JSONAnswer) {
+        let missing = MissingEvents(names: page.texts("may_lack", page.document.root))
+        for warning in missing.subtracting(.expired).warnings { warnings.printOnce(warning) }
         guard let expired = page.member("expired", page.document.root) else { return }
         var leftOut = LeftOut()
         leftOut.noteExpiry(

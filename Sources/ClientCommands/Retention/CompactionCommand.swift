@@ -12,8 +12,9 @@ package enum CompactionCommand {
             words: ["compaction", "list"],
             summary: "list compactions: who started them, how they ended, what they removed",
             details: """
-                The newest is first. FREED is the change of the segment files on one node. A dash
-                means that the log does not say. Requires an administrator token.
+                The newest is first. FREED is the change of one node's segment files, without later
+                compression. A dash means that the log does not say. The policy expire also removes
+                old runs from the list. Requires an administrator token.
                 """,
             flags: Flag.connection + [.json],
             examples: ["daybook compaction list", "daybook compaction list --json"], run: list),
@@ -44,7 +45,17 @@ package enum CompactionCommand {
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
         var all = CompactionListView()
-        try pages(arguments) { response, _ in all.runs += CompactionListView(response).runs }
+        try pages(arguments) { response, _ in
+            let page = CompactionListView(response)
+            (all.runs, all.expiredThrough) = (
+                all.runs + page.runs, page.expiredThrough ?? all.expiredThrough
+            )
+        }
+        if let time = all.expiredThrough {
+            Warnings.print(
+                "note: runs through \(RFC3339.text(time)) may be missing: their records expire with the events"
+            )
+        }
         StandardStream.output.write(
             arguments.isSet("json") ? all.json + [0x0A] : Array(table(all.runs).utf8))
         return .done
@@ -71,6 +82,8 @@ package enum CompactionCommand {
         var request = HTTPRequest(
             method: "POST", target: "/v1/compactions/stop", headers: [IdempotentRequest.key])
         request.newFeature = "`compaction stop`"
+        let status = try? ClusterView(asking: try HTTPClient(arguments))
+        let isScheduled = !(status?.retention?.schedule.rule.policy ?? "").isEmpty
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let run = CompactionView.Run(try JSONAnswer(body))
             guard run.state == "cancelled" else {
@@ -84,7 +97,10 @@ package enum CompactionCommand {
                 } ?? "the log does not say how many revisions it had removed"
             return EffectText.lines([
                 "stopped the compaction (policy \(run.policy)) after "
-                    + "\(Counted.text(run.doneSegments, "segment")): \(removed)"
+                    + "\(Counted.text(run.doneSegments, "segment")): \(removed)",
+                isScheduled
+                    ? "the retention schedule goes on at its next time: see `daybook retention show`"
+                    : "",
             ])
         }
     }

@@ -194,3 +194,13 @@ class TestFollowing:
         for flags in ("--from 0", "--until 5", "--newest 1", "--filter running", "--query a", "--removals"):
             assert flags.split()[0] in replay(cluster, "second-host", *flags.split(), code=2).stderr
         assert "no subscription of that name" in replay(cluster, "unknown", code=1).stderr
+
+
+def test_it_warns_once_that_a_compaction_has_removed_unread_revisions(start_cluster):
+    cluster = start_cluster(serve=True, token_flags=USUAL_TOKEN)
+    subscribe(cluster, "late")
+    for notes in ("first", "second"):
+        post(cluster, "revised", notes=[notes])
+    cluster.run("compact", "--wait")
+    assert replay(cluster, "late").stderr.count("a compaction has removed revisions") == 1
+    assert replay(cluster, "late").stderr == ""

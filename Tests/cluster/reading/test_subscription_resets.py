@@ -61,7 +61,7 @@ class TestResets:
 
     def test_a_subscription_that_is_made_again_has_another_generation(self, server):
         earlier = page(server, "errors", OTHER_LEASE)
-        run(server, "delete", "errors")
+        server.run("subscription", "delete", "errors")
         run(server, "create", "errors", "--from", "0")
         page(server, "errors", OTHER_LEASE)
         response = acknowledge(server, "errors", earlier)

@@ -87,6 +87,7 @@ class TestList:
         record(cluster, "new")
         expire(cluster, 5)
         assert [summary(run) for run in runs(cluster)] == [("expire:5", False, "completed", whole)]
+        assert "may be missing" in cluster.run("compaction", "list").stderr
         actions = [row["action"] for row in cluster.replay("resource=administration")]
         assert [name for name in actions if "compactions/" in name] == [
             "compactions/create",

@@ -126,3 +126,17 @@ class TestStop:
         newest, *earlier = runs(cluster)
         assert (newest["scheduled"], newest["revisions_removed"], len(earlier)) == (True, remaining, 3)
         assert events(cluster) == []
+
+
+def test_a_stop_right_after_a_setting_meets_the_run_that_is_about_to_begin(start_cluster):
+    """The schedule first searches the newest segments for something to remove."""
+    cluster = start_cluster(**expiring(1))
+    for number in range(3):
+        for notes in ("first", "second"):
+            record(cluster, *(f"run-{number}-{each}" for each in range(200)), notes=[notes * 100])
+        setting = {"policy": "latest", "every_seconds": 86_400 + number, "confirm": True}
+        cluster.call("POST", "/v1/retention", setting)
+        response = cluster.ask("POST", "/v1/compactions/stop")
+        listed = runs(cluster)
+        assert len(listed) == number + 1
+        assert listed[0]["result"] == (response.json["state"] if response.status == 200 else "completed")

@@ -18,6 +18,13 @@ extension Administration {
         if case .compact = command.command.change, log.ledger.retention.unrecordedEnd != nil {
             return nil
         }
+        // A stop also means the scheduled run that is about to begin.
+        if command.command.change == .stopCompaction, log.ledger.retention.run == nil,
+            log.ledger.answers.answer(to: command.command.request) == nil,
+            compactions.scheduled.mayBeDue(log, turn)
+        {
+            return nil
+        }
         guard let result = log.refusal(of: command, &request.coverage, &turn) else {
             if case .eraseBatch(let batch) = command.command.change {
                 request.stage = .erasing(ErasureProgress(batch, of: command, log.ledger))

@@ -38,11 +38,16 @@ struct ScheduledRuns {
         check?.finder.receive(report)
     }
 
+    /// Whether a run is due, or the history that would tell is still being read.
+    func mayBeDue(_ log: ReplicatedLog, _ turn: Turn) -> Bool {
+        guard let schedule = log.activeSchedule, schedule.suspension == nil else { return false }
+        guard history.isKnown, history.since == schedule.since else { return true }
+        return nextRun(schedule, log).map { log.cappedTime(turn.wall, now: turn.now) >= $0 } ?? true
+    }
+
     /// Proposes a run if one is due, and returns its entry.
     mutating func beginRun(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
-        guard let schedule = log.activeSchedule, schedule.suspension == nil, history.isKnown,
-            nextRun(schedule, log).map({ log.cappedTime(turn.wall, now: turn.now) >= $0 }) ?? true
-        else {
+        guard let schedule = log.activeSchedule, history.isKnown, mayBeDue(log, turn) else {
             check = nil
             return nil
         }

@@ -44,11 +44,14 @@ package struct CompactionListView: StatusObject {
     package var runs: [Run] = []
     /// The parameter `before` for the next page; nil after the last.
     package var next: UInt64?
+    /// Set if runs up to this time may have expired.
+    package var expiredThrough: Timestamp?
 
     package init() {}
 
     package mutating func code(_ coder: inout some StatusCoder) {
         coder.member("runs", &runs)
         coder.member("next", &next)
+        coder.optional("expired_through", &expiredThrough)
     }
 }

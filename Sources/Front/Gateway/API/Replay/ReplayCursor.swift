@@ -43,8 +43,8 @@ struct ReplayCursor: Sendable {
         search = plan.newest.map(StartSearch.init)
         follows = plan.follow
         // Ask the node whether events may be missing, for the `Daybook-May-Lack` header.
-        // Subscription pages lack that header, and tar exports already account for every sequence.
-        if !plan.form.isPage, !range.form.isEvidence { range.check = MissingCheck() }
+        // Tar exports already account for every sequence.
+        if !range.form.isEvidence { range.check = MissingCheck() }
         beginsCopy = !plan.form.isPage
         copyStart = plan.copyBeganAt.map(CopyStart.time)
     }

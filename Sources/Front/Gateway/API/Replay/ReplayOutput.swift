@@ -76,7 +76,7 @@ struct ReplayOutput: Sendable {
         if !hasRows { announce(cursor, now: now, &actions) }
         let ending: [UInt8] = form.ending(
             before: cursor.range.from, isAtEnd: cursor.range.from >= cursor.logEnd,
-            leftOut: cursor.leftOut, horizon: cursor.horizon)
+            leftOut: cursor.leftOut, horizon: cursor.horizon, missing: cursor.missing)
         send(ending, now: now, &actions)
     }
 

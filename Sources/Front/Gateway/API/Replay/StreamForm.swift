@@ -154,13 +154,14 @@ package struct StreamForm: Sendable {
     /// `ExportRun`.
     package mutating func ending(
         before place: Sequence, isAtEnd: Bool = true, leftOut: LeftOut? = nil,
-        horizon: ExpiryHorizon? = nil
+        horizon: ExpiryHorizon? = nil, missing: MissingEvents = []
     ) -> [UInt8] {
         var output: [UInt8] = []
         switch content {
         case .rows: if hasClosingRow { output += "{\"replay\":\"complete\"}\n".utf8 }
         case .page(var page):
-            page.finish(before: place, isAtEnd: isAtEnd, horizon: horizon, &output)
+            page.finish(
+                before: place, isAtEnd: isAtEnd, horizon: horizon, missing: missing, &output)
         case .export(var export):
             export.report(leftOut)
             export.finish(&output)

@@ -11,6 +11,7 @@ struct CompactionList: BufferedReader {
     private let limit: Int
     /// The part of the log that is left to read.
     private var until: Sequence?
+    private var horizon: ExpiryHorizon?
     private var runs: [CompactionListView.Run] = []
     /// The newest end that was read since the last start. An undone run has two.
     private var end: CompactionListView.Run?
@@ -52,12 +53,13 @@ struct CompactionList: BufferedReader {
             offset = record.range.upperBound
             take(record, in: slice.rows, at: place, names)
         }
-        until = slice.head.next
+        (until, horizon) = (slice.head.next, horizon ?? slice.head.horizon)
         guard runs.count == limit || slice.head.next == .zero else { return askFirstQuestion }
         let next = runs.count == limit ? runs.last?.sequence : nil
-        let respond: @Sendable (ClusterView) -> Response = { [runs] status in
+        let respond: @Sendable (ClusterView) -> Response = { [runs, horizon] status in
             var list = CompactionListView()
             (list.runs, list.next) = (runs, next)
+            list.expiredThrough = horizon?.recordedThrough
             // The status has the newest run before its end is recorded, and under older rules.
             if let newest = status.compaction?.run, status.serves,
                 let offset = runs.firstIndex(where: { $0.startedAt == newest.startedAt })

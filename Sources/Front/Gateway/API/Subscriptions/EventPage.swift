@@ -16,6 +16,7 @@ package struct EventPage: Sendable {
         .optional("sequence", .integer()),
         .optional("expired", ExpiryHorizon.schema), .required("lease", .hexadecimal(32)),
         .required("generation", .integer()), .required("caught_up", .flag),
+        .optional("may_lack", MissingEvents.schema),
     ])
 
     let reader: Identifier
@@ -73,6 +74,7 @@ package struct EventPage: Sendable {
     /// Appends the end. Everything in front of `place` was looked at, unless an event had no room.
     mutating func finish(
         before place: Sequence, isAtEnd: Bool, horizon: ExpiryHorizon? = nil,
+        missing: MissingEvents = [],
         _ output: inout [UInt8]
     ) {
         begin(&output)
@@ -88,6 +90,9 @@ package struct EventPage: Sendable {
             JSONWriter.appendRaw("\"expired\":", to: &output)
             horizon.append(to: &output)
             output.append(UInt8(ascii: ","))
+        }
+        if !missing.isEmpty {
+            output += "\"may_lack\":[\"\(missing.names.joined(separator: "\",\""))\"],".utf8
         }
         JSONWriter.appendRaw("\"lease\":\"", to: &output)
         reader.appendHex(to: &output)
