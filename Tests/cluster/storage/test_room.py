@@ -217,6 +217,8 @@ def test_an_erasure_without_room_for_the_index_blocks_no_expiry(cluster):
             return any(path.stat().st_size > 600_000 for path in cluster.data().glob("*.index"))
 
     until(has_large_table, 60, "the index tables are merged")
+    # Compression would free the room that the erasure is meant to lack.
+    until_compressed(cluster)
     until(lambda: cluster.view()[1]["columns"]["missing_segments"] == 0, 120, "the columns are written")
 
     def has_no_columns():
