@@ -128,7 +128,9 @@ struct GatewayVisit {
     private static func singleToken(isAtLimit: Bool, _ examination: ClusterExamination) -> [Finding]
     {
         let view = examination.view
-        guard view.access?.administrators.count ?? 0 == 0, !view.isRehearsal else { return [] }
+        guard view.access?.administrators.count ?? 0 == 0, !view.isRehearsal,
+            !view.installation.isDemo
+        else { return [] }
         let create = "token create --kind admin --name spare --out admin-token-2"
         return [
             Finding(

@@ -104,6 +104,10 @@ enum CommandLineProgram {
         "import": "append",
         "failed": "search --query outcome:failed", "failures": "search --query outcome:failed",
         "errors": "search --query outcome:failed",
+        "tail": "replay --newest 10 --follow", "follow": "replay --follow",
+        "watch": "replay --follow", "consume": "replay --subscription NAME",
+        "post": "append", "send": "append", "lag": "subscription list, or sink list",
+        "nodes": "status", "hosts": "status", "cluster": "status", "rewind": "subscription reset",
     ]
 
     private static func unknown(_ words: [String]) -> UsageError {
@@ -111,6 +115,12 @@ enum CommandLineProgram {
             return UsageError(
                 "unknown command user revoke; to suspend a user: "
                     + "daybook user update EMAIL --access none --revoke-tokens")
+        }
+        if words[0] == "host", let verb = words.dropFirst().first,
+            ["list", "ls", "remove", "rm", "delete"].contains(verb)
+        {
+            let meant = verb.hasPrefix("l") ? "member list" : "member delete NODE"
+            return UsageError("unknown command host \(verb); did you mean \(meant)?")
         }
         let group = CommandNames.verbs(of: words[0]).map { "\(words[0]) \($0.verb)" }
         if !group.isEmpty {
