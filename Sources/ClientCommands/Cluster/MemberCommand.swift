@@ -137,7 +137,8 @@ package enum MemberCommand {
                 answer.text("id", member), answer.text("member", member),
                 answer.text("address", member),
                 answer.isTrue("reachable", member) ? "yes" : "no",
-                answer.text("lag_entries", member),
+                answer.text("durable_index", member) == "0"
+                    ? "-" : answer.text("lag_entries", member),
                 answer.isTrue("disk_went_back", member) ? disk + " WENT BACK" : disk,
             ])
         }

@@ -70,25 +70,23 @@ package enum StatusCommand {
     static func describe(
         _ view: ClusterView, flags: String = "", form: Form = .piped
     ) -> (text: String, serves: Bool) {
-        let low = view.nodes.filter { $0.hasDiskRoom == false }.map { "\($0.id)" }.joined(
-            separator: ", ")
-        let serves = view.serves && !view.disksAreFull && !view.isFounding
-        let obstacle: String =
-            view.disksAreFull
-            ? "too little room on the disk of node \(low)" : LinkText.noService(view)
         let examination = ClusterExamination(view, flags: flags, now: Timestamp.now)
-        let sentence: String = StatusSummary.sentence(
-            obstacle: serves ? nil : obstacle, examination)
+        let serves = examination.takesEvents
+        let headline = StatusSummary.headline(examination)
         guard form != .brief else {
             let sections: [String] = [
-                sentence, findings(examination),
+                headline, findings(examination),
                 StatusSummary.facts(view) + BackupLines.text(view) + compaction(view)
                     + StatusSummary.unsentMessages(view) + StatusSummary.alerting(view),
-                view.nodes.count > 1 ? nodes(view, hasPositions: false) : "",
-                "`daybook status --verbose` shows all details.\n",
+                StatusSummary.nodes(view), "`daybook status --verbose` shows all details.\n",
             ]
             return (sections.filter { !$0.isEmpty }.joined(separator: "\n"), serves)
         }
+        let low = view.nodes.filter { $0.hasDiskRoom == false }.map { "\($0.id)" }.joined(
+            separator: ", ")
+        let obstacle: String =
+            view.disksAreFull
+            ? "too little room on the disk of node \(low)" : LinkText.noService(view)
         let leader = cell(view.leader)
         let verdict =
             serves
@@ -101,26 +99,23 @@ package enum StatusCommand {
             + RetentionLines.text(view) + compaction(view) + trees(view) + mail(view)
             + AccessLines.text(view) + SpaceLines.text(view) + BackupLines.text(view)
             + findings(examination)
-            + nodes(view, hasPositions: true)
+            + nodes(view)
         return (
-            form == .piped ? text : sentence + StatusSummary.alerting(view) + "\n" + text, serves
+            form == .piped ? text : headline + StatusSummary.alerting(view) + "\n" + text, serves
         )
     }
 
-    /// The table of nodes. `hasPositions`: with each one's term and indexes.
-    private static func nodes(_ view: ClusterView, hasPositions: Bool) -> String {
-        let positions = hasPositions ? ["TERM", "COMMIT", "APPLIED"] : []
-        let first: [(title: String, alignment: Table.Alignment)] = [
-            ("NODE", .right), ("ADDRESS", .left), ("ROLE", .left),
-        ]
-        let last: [(title: String, alignment: Table.Alignment)] = [
-            ("LAG", .right), ("FREE", .right), ("DAYS LEFT", .right), ("REACHABLE", .left),
-        ]
-        var table = Table(first + positions.map { ($0, .right) } + last)
+    /// The table of nodes. A dash stands for a figure that is unknown.
+    private static func nodes(_ view: ClusterView) -> String {
+        var table = Table([
+            ("NODE", .right), ("ADDRESS", .left), ("ROLE", .left), ("TERM", .right),
+            ("COMMIT", .right), ("APPLIED", .right), ("LAG", .right), ("FREE", .right),
+            ("DAYS LEFT", .right), ("REACHABLE", .left),
+        ])
         for node in view.nodes {
             var row = [cell(node.id), node.address, node.role]
-            if hasPositions { row += [node.term, node.commit, node.applied].map(cell) }
-            row += [cell(node.lagEntries), free(node.storage), daysLeft(node.storage)]
+            row += [node.term, node.commit, node.applied].map { cell(node.isReachable ? $0 : nil) }
+            row += [cell(view.confirmedLag(of: node)), free(node.storage), daysLeft(node.storage)]
             table.append(row + [node.isReachable ? "yes" : "no"])
         }
         return table.text()
@@ -144,7 +139,7 @@ package enum StatusCommand {
                 "  " + ($0.commandLine ?? $0.meaning),
             ]
         }
-        if !lines.isEmpty {
+        if examination.findings.contains(where: { $0.commandLine != nil }) {
             lines.append(
                 "Before you run these commands, read what `daybook doctor` says about them.")
         }
@@ -156,14 +151,17 @@ package enum StatusCommand {
     private static func compaction(_ view: ClusterView) -> String {
         guard let log = view.compaction else { return "" }
         var parts: [String] = []
-        if let run = log.run {
+        if let run = log.run, run.state == "under-way", !view.serves {
+            parts.append("compaction unknown (policy \(run.policy)): no leader reports its state")
+        } else if let run = log.run {
             parts.append(
                 "compaction \(run.state) (policy \(run.policy)): \(run.doneSegments) of "
                     + Counted.text(run.segments, "segment"))
         }
         if log.pendingErasures > 0 {
             parts.append(
-                Counted.text(log.pendingErasures, "erasure is", "erasures are") + " under way")
+                Counted.text(log.pendingErasures, "erasure is", "erasures are") + " under way"
+                    + (view.serves ? "" : ", as far as is known without a leader"))
         }
         if !parts.isEmpty, let damage = CompactionObstacles(status: view).damageWarning {
             parts.append(damage)

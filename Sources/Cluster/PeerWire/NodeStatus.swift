@@ -22,8 +22,8 @@ package struct NodeStatus: Equatable, Sendable {
     package struct Member: Equatable, Sendable {
         package var id: NodeID
         package var address: String
-        /// The last entry that the leader knows this member to have on disk; zero when the sender
-        /// does not lead.
+        /// The last entry that the leader knows this member to have on disk. Zero means unknown: the
+        /// sender does not lead, or has not heard the member.
         package var durable: LogIndex
         package var role = Membership.Role.voter
         /// The id of the member's disk; unknown until the member reports it.

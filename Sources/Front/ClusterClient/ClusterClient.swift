@@ -30,7 +30,7 @@ package struct ClusterClient {
         var isRefusing = false
         var scans = ScanTurns()
         /// When a part of a frame last arrived from it.
-        var receivedAt: Instant?
+        package internal(set) var receivedAt: Instant?
     }
 
     struct PendingCommand {

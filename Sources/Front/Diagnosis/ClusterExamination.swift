@@ -51,6 +51,12 @@ package struct ClusterExamination {
         response.isRetentionPaused = CompactionObstacles(status: view).isRetentionPaused
         response.backups?.advice = BackupFindings(self)?.advice ?? []
         response.backups?.erasureNote = BackupFindings(self)?.erasureNote
+        response.summary = ClusterSummary(self)
+        for (index, node) in nodes.enumerated() {
+            response.nodes[index].isPositionKnown = view.confirmedLag(of: node) != nil
+            response.nodes[index].confirmedSequence = view.confirmedSequence(of: node)
+            response.nodes[index].summary = NodeSummary(node, in: view)
+        }
         return response
     }
 
@@ -295,7 +301,9 @@ package struct ClusterExamination {
             findings.append(
                 Finding(
                     .nodeLags, node: id(node),
-                    problem: "\(title(node)) lacks the last \(node.lag) entries of the log.",
+                    problem: view.confirmedLag(of: node) == nil
+                        ? "\(title(node)) \(LinkText.unconfirmedPosition)."
+                        : "\(title(node)) lacks the last \(node.lag) entries of the log.",
                     meaning:
                         "Until it catches up, new events are stored only on the other nodes. If "
                         + "the number does not fall, its disk or network is slow.",

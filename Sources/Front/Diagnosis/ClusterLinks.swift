@@ -62,7 +62,8 @@ extension ClusterExamination {
 
     func stalled(_ node: NodeView) -> Finding {
         Finding(
-            .nodeStalled, node: id(node), problem: "\(title(node)) \(LinkText.stall(node)).",
+            .nodeStalled, node: id(node),
+            problem: "\(title(node)) \(LinkText.stall(node, in: view)).",
             meaning: "New events are not on its disk." + toleranceSentence
                 + (node.lacksRoom
                     ? " It waits for disk space."

@@ -89,8 +89,11 @@ package enum LinkText {
         node.linkError.map { " The gateway's last attempt to reach it: \($0)." } ?? ""
     }
 
-    package static func stall(_ node: NodeView) -> String {
-        (node.lag > 0 ? "lacks \(Counted.text(node.lag, "entry", "entries")), and " : "")
+    static let unconfirmedPosition: String = "has not told the leader how much of the log it has"
+
+    static func stall(_ node: NodeView, in view: ClusterView) -> String {
+        let lag = view.confirmedLag(of: node) ?? 0
+        return (lag > 0 ? "lacks \(Counted.text(lag, "entry", "entries")), and " : "")
             + "has made no progress for "
             + DurationText.text(milliseconds: node.noProgressMilliseconds ?? 0)
     }

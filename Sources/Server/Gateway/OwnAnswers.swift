@@ -46,7 +46,7 @@ extension GatewayServer {
             certificates: certificates, witnesses: loops.cosignatures.withLock { $0.witnesses },
             targets: core.state.targetSite, zones: core.state.zones,
             backups: core.state.directory.map { BackupStatus.view($0.backups, now: Self.wall) },
-            at: Self.wall)
+            at: Self.wall, now: Self.now)
         for index in view.nodes.indices { complete(&view.nodes[index], showsAddresses) }
         // A host renews and verifies these by its own clock, even while the others outvote it.
         for (index, row) in view.certificates.enumerated() where row.renewsItself == true {
@@ -166,7 +166,8 @@ extension GatewayServer {
         counters.mail.append(
             core.state.directory?.mail, isDelivering: counters.isDeliveringMail, to: &body)
         counters.sinks.append(
-            core.state.directory?.sinks ?? [], logEnd: core.state.logEnd, to: &body)
+            core.state.directory?.sinks ?? [],
+            logEnd: cluster.leader == nil ? nil : core.state.logEnd, to: &body)
         unread.appendMetrics(core.state, to: &body)
         counters.monitors.append(
             core.state.directory?.monitors, logEnd: core.state.logEnd, to: &body)

@@ -137,7 +137,9 @@ struct StopAssessment {
         if node.hasDiskRoom == false, node.isReachable, !node.isCutOff, !node.diskWentBack {
             return reason("disk-full", "has too little disk space")
         }
-        if let unfitness = node.unfitness { return reason(unfitness.name, unfitness.text) }
+        if let unfitness = view.unfitness(of: node) {
+            return reason(unfitness.name, unfitness.text)
+        }
         if node.compactedThrough < view.compactedThrough {
             return reason("compaction-missing", "lacks the files of the last compaction")
         }

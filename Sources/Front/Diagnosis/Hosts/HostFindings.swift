@@ -98,7 +98,8 @@ extension ClusterExamination {
     var majorityRecovery: String {
         guard isServe else {
             return
-                " If they are lost for good, `daybook restore` makes a new cluster from a remaining node."
+                " Only if they are lost for good, make a new cluster from a remaining node with "
+                + "`daybook restore`, which loses the events that this node lacks."
         }
         let guide =
             installation.joinsByList

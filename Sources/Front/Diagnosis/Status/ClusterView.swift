@@ -72,6 +72,7 @@ package struct ClusterView: StatusObject {
     package var findings: [Finding] = []
     package var warnings: [String] = []
     package var isRetentionPaused: Bool = false
+    package var summary: ClusterSummary?
 
     package init() {}
 
@@ -132,6 +133,7 @@ package struct ClusterView: StatusObject {
         coder.member("findings", &findings)
         coder.member("warnings", &warnings)
         coder.member("retention_paused", &isRetentionPaused)
+        coder.optional("summary", &summary)
     }
 
     /// Older gateways say only which kind they are.

@@ -69,13 +69,20 @@ package struct NodeView: StatusObject {
     /// The disk that the leader has on record; `.some(nil)` if it has none.
     package var incarnation: String??
     package var isDistrusted: Bool?
+    /// An upper bound: the whole log for a node that the leader has not heard.
     package var lagEntries: UInt64?
+    /// The time since the gateway or a reachable node last heard this unreachable one.
+    package var silentMilliseconds: UInt64?
     /// Whether the cluster promotes this learner by itself.
     package var isInvited: Bool = false
     /// The reason why the gateway's last attempt to reach the node failed.
     package var linkError: String?
     /// Whether a program answered that attempt, and TLS or the greeting failed.
     package var isLinkRefused: Bool = false
+    /// The gateway's diagnosis, for other programs. Commands derive it from the other members.
+    package var isPositionKnown: Bool?
+    package var confirmedSequence: UInt64?
+    package var summary: NodeSummary?
 
     package init() {}
 
@@ -117,9 +124,13 @@ package struct NodeView: StatusObject {
         coder.optional("incarnation", &incarnation)
         coder.optional("disk_went_back", &isDistrusted)
         coder.optional("lag_entries", &lagEntries)
+        coder.optional("silent_ms", &silentMilliseconds)
         coder.member("invited", &isInvited, unless: false)
         coder.optional("link_error", &linkError)
         coder.member("link_refused", &isLinkRefused, unless: false)
+        coder.optional("position_known", &isPositionKnown)
+        coder.optional("confirmed_sequence", &confirmedSequence)
+        coder.optional("summary", &summary)
     }
 
     package var isVoter: Bool? { membership.map { $0 == "voter" } }

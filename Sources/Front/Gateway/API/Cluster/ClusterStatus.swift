@@ -17,9 +17,9 @@ package enum ClusterStatus {
         warnings: [ReportedWarning] = [],
         certificates: [CertificateRow] = [], witnesses: [WitnessStatus] = [],
         targets: TargetSite = TargetSite(), zones: TimeZones? = nil, backups: BackupsView? = nil,
-        at time: Timestamp = .absent
+        at time: Timestamp = .absent, now: Instant = .zero
     ) -> ClusterView {
-        var view = view(of: nodes, addresses: addresses)
+        var view = view(of: nodes, addresses: addresses, now: now)
         (view.clusterID, view.version) = (clusterID.description, version)
         for (index, node) in view.nodes.enumerated() {
             view.nodes[index].storage.daysLeft = DiskAccount(node, backups).daysLeft
@@ -47,7 +47,9 @@ package enum ClusterStatus {
     }
 
     /// The members that come from the nodes' reports.
-    private static func view(of nodes: [ClusterClient.Node], addresses: [NodeID: String]?)
+    private static func view(
+        of nodes: [ClusterClient.Node], addresses: [NodeID: String]?, now: Instant
+    )
         -> ClusterView
     {
         let statuses = nodes.compactMap(\.status)
@@ -67,7 +69,7 @@ package enum ClusterStatus {
         view.retention = leader?.retention.map(RetentionStatusEncoder.view)
         view.upgrade = upgrade(leader, nodes)
         view.nodes = nodes.map { node in
-            NodeStatusJSON.view(node, topology, addresses.map { $0[node.id] ?? "" })
+            NodeStatusJSON.view(node, topology, addresses.map { $0[node.id] ?? "" }, now: now)
         }
         view.oldFiles = OldFilesView(of: view)
         return view

@@ -69,6 +69,14 @@ package struct ClusterTopology {
         }
     }
 
+    /// The milliseconds since the gateway or any node that it reaches last heard this node.
+    func silence(of node: ClusterClient.Node, now: Instant) -> UInt64? {
+        let peers = statuses.flatMap { $0.connectivity?.peers ?? [] }
+        let heard = peers.filter { $0.id == node.id && $0.silentMilliseconds < .max }
+        let own = node.receivedAt.map { now.nanoseconds(since: $0) / 1_000_000 }
+        return (heard.map { UInt64($0.silentMilliseconds) } + [own].compactMap(\.self)).min()
+    }
+
     private func hasJustStarted(_ id: NodeID) -> Bool {
         status(id)?.connectivity.map { $0.uptimeMilliseconds < Self.silenceMilliseconds } ?? false
     }

@@ -16,7 +16,7 @@ enum MemberJSON {
             .required("member", .words(["voter", "learner"])),
             .required("incarnation", .nullable(.text())), .required("disk_went_back", .flag),
             .required("reachable", .flag), .required("durable_index", .integer()),
-            .required("lag_entries", .integer()),
+            .required("lag_entries", .integer()), .optional("position_known", .flag),
         ]))
 
     /// The members, as the leader reported them.
@@ -54,6 +54,7 @@ enum MemberJSON {
         object.member("durable_index", member.durable.value, to: &output)
         let lag: UInt64 = lastIndex.value - min(member.durable.value, lastIndex.value)
         object.member("lag_entries", lag, to: &output)
+        object.member("position_known", member.durable > .zero, to: &output)
         object.close(to: &output)
     }
 

@@ -6,7 +6,9 @@ import Records
 /// One node in `GET /v1/cluster`.
 enum NodeStatusJSON {
     /// `address` is nil for a reader who may not see addresses.
-    static func view(_ node: ClusterClient.Node, _ topology: ClusterTopology, _ address: String?)
+    static func view(
+        _ node: ClusterClient.Node, _ topology: ClusterTopology, _ address: String?, now: Instant
+    )
         -> NodeView
     {
         var view = NodeView()
@@ -20,6 +22,7 @@ enum NodeStatusJSON {
             addIntegrity(status, showsPaths: address != nil, to: &view)
             addSigning(status, to: &view)
         }
+        if !view.isReachable { view.silentMilliseconds = topology.silence(of: node, now: now) }
         TopologyEncoder.add(node, in: topology, to: &view)
         guard let member = topology.members.first(where: { $0.id == node.id }) else { return view }
         view.membership = MemberJSON.slug(of: member.role)

@@ -151,7 +151,7 @@ package struct GatewayMetrics: Sendable {
         }
         text.metric(
             "daybook_member_lag_entries", "gauge", "Entries that the member has not on disk.")
-        for member in members {
+        for member in members where member.durable > .zero {
             let last = status?.lastIndex.value ?? 0
             text.sample("{node=\"\(member.id)\"}", last - min(member.durable.value, last))
         }

@@ -34,14 +34,17 @@ package struct SinkMetrics: Sendable {
         }
     }
 
-    package func append(_ sinks: [SubscriptionRow], logEnd: Sequence, to output: inout [UInt8]) {
+    /// `logEnd` is nil while no leader confirms it.
+    package func append(_ sinks: [SubscriptionRow], logEnd: Sequence?, to output: inout [UInt8]) {
         var text = Exposition()
         text.metric(
             "daybook_sink_position", "gauge", "The first sequence that a sink has not taken.")
         for row in sinks { text.sample("{sink=\"\(row.name)\"}", row.position.value) }
         text.metric(
             "daybook_sink_behind_entries", "gauge", "Sequences between that and the log's end.")
-        for row in sinks { text.sample("{sink=\"\(row.name)\"}", row.behind(logEnd)) }
+        if let logEnd {
+            for row in sinks { text.sample("{sink=\"\(row.name)\"}", row.behind(logEnd)) }
+        }
         text.metric(
             "daybook_sink_troubled", "gauge",
             "1 for a sink that is paused, or has taken nothing for 10 minutes.")

@@ -1,0 +1,31 @@
+// The rules for what may be said of a node: its position counts only if the serving leader has
+// confirmed it. A new leader counts every follower's log as empty until that follower responds.
+
+extension ClusterView {
+    /// The entries that the node's disk lacks; nil if the leader has not confirmed that.
+    package func confirmedLag(of node: NodeView) -> UInt64? {
+        serves && durableIndex(of: node) > 0 ? node.lagEntries : nil
+    }
+
+    /// Whether the node's disk is known to have every acknowledged event.
+    func hasAllEvents(_ node: NodeView) -> Bool {
+        confirmedLag(of: node) != nil && durableIndex(of: node) >= commit
+    }
+
+    /// The sequence before which the node's disk is known to have all events.
+    func confirmedSequence(of node: NodeView) -> UInt64? {
+        if hasAllEvents(node) { return nextSequence }
+        let isStored = node.isReachable && node.applied <= durableIndex(of: node)
+        return confirmedLag(of: node) != nil && isStored ? node.nextSequence : nil
+    }
+
+    /// Whether the gateway or other nodes are in contact with the node.
+    func isRunning(_ node: NodeView) -> Bool {
+        node.isReachable || node.answersLeader == true || node.id == unreachedLeader
+    }
+
+    /// A gateway that reaches no node may itself be cut off, so it calls none down.
+    func isDown(_ node: NodeView) -> Bool {
+        !isRunning(node) && !node.awaitsJoin && nodes.contains(where: \.isReachable)
+    }
+}
