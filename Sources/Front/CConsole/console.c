@@ -42,6 +42,9 @@ static const unsigned char changes_js[] = {
 static const unsigned char cluster_css[] = {
 #embed "files/cluster.css"
 };
+static const unsigned char cluster_tiles_js[] = {
+#embed "files/cluster-tiles.js"
+};
 static const unsigned char cluster_js[] = {
 #embed "files/cluster.js"
 };
@@ -123,11 +126,17 @@ static const unsigned char filemaker_windows_txt[] = {
 static const unsigned char filter_js[] = {
 #embed "files/filter.js"
 };
+static const unsigned char findings_js[] = {
+#embed "files/findings.js"
+};
 static const unsigned char forms_js[] = {
 #embed "files/forms.js"
 };
 static const unsigned char gateway_address_js[] = {
 #embed "files/gateway-address.js"
+};
+static const unsigned char health_js[] = {
+#embed "files/health.js"
 };
 static const unsigned char highlight_js[] = {
 #embed "files/highlight.js"
@@ -137,6 +146,9 @@ static const unsigned char history_js[] = {
 };
 static const unsigned char holds_js[] = {
 #embed "files/holds.js"
+};
+static const unsigned char host_steps_js[] = {
+#embed "files/host-steps.js"
 };
 static const unsigned char hosts_js[] = {
 #embed "files/hosts.js"
@@ -192,6 +204,9 @@ static const unsigned char navigation_js[] = {
 static const unsigned char notes_table_js[] = {
 #embed "files/notes-table.js"
 };
+static const unsigned char notifications_js[] = {
+#embed "files/notifications.js"
+};
 static const unsigned char outage_js[] = {
 #embed "files/outage.js"
 };
@@ -239,6 +254,9 @@ static const unsigned char provider_js[] = {
 };
 static const unsigned char query_js[] = {
 #embed "files/query.js"
+};
+static const unsigned char reader_actions_js[] = {
+#embed "files/reader-actions.js"
 };
 static const unsigned char readers_js[] = {
 #embed "files/readers.js"
@@ -356,6 +374,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(change_text_js, "change-text.js"),
     FILE_OF(changes_js, "changes.js"),
     FILE_OF(cluster_css, "cluster.css"),
+    FILE_OF(cluster_tiles_js, "cluster-tiles.js"),
     FILE_OF(cluster_js, "cluster.js"),
     FILE_OF(columns_js, "columns.js"),
     FILE_OF(compaction_preview_js, "compaction-preview.js"),
@@ -383,11 +402,14 @@ static const struct daybook_console_file files[] = {
     FILE_OF(filemaker_table_xml, "filemaker-table.xml"),
     FILE_OF(filemaker_windows_txt, "filemaker-windows.txt"),
     FILE_OF(filter_js, "filter.js"),
+    FILE_OF(findings_js, "findings.js"),
     FILE_OF(forms_js, "forms.js"),
     FILE_OF(gateway_address_js, "gateway-address.js"),
+    FILE_OF(health_js, "health.js"),
     FILE_OF(highlight_js, "highlight.js"),
     FILE_OF(history_js, "history.js"),
     FILE_OF(holds_js, "holds.js"),
+    FILE_OF(host_steps_js, "host-steps.js"),
     FILE_OF(hosts_js, "hosts.js"),
     FILE_OF(incidents_js, "incidents.js"),
     FILE_OF(index_html, "index.html"),
@@ -406,6 +428,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(mute_js, "mute.js"),
     FILE_OF(navigation_js, "navigation.js"),
     FILE_OF(notes_table_js, "notes-table.js"),
+    FILE_OF(notifications_js, "notifications.js"),
     FILE_OF(outage_js, "outage.js"),
     FILE_OF(outcome_js, "outcome.js"),
     FILE_OF(overview_js, "overview.js"),
@@ -422,6 +445,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(provider_login_js, "provider-login.js"),
     FILE_OF(provider_js, "provider.js"),
     FILE_OF(query_js, "query.js"),
+    FILE_OF(reader_actions_js, "reader-actions.js"),
     FILE_OF(readers_js, "readers.js"),
     FILE_OF(recent_failures_js, "recent-failures.js"),
     FILE_OF(refresh_js, "refresh.js"),

@@ -1,4 +1,4 @@
-// The Cluster tab's section with the last backup of each destination.
+// The Cluster tab's list of the last backup of each destination.
 
 import { make } from "./dom.js";
 import { withCode } from "./forms.js";
@@ -10,11 +10,18 @@ import { whole } from "./time.js";
  * Only the cluster's administrators get `alerting` and `backups`.
  * @param {Row} cluster
  */
-export function backupSection({ alerting, backups, findings = [] }) {
-  if (!alerting) return "";
-  return make("section", { id: "backups", class: "admin" }, make("h2", null, "Backups"),
-    backups?.destinations.length > 0 && make("ul", { class: "tasks" }, backups.destinations.map((/** @type {Row} */ place) => item(place, findings))),
-    remarks(backups).map((text) => make("p", null, withCode(text))));
+export function backupList({ alerting, backups, findings = [] }) {
+  if (!alerting) return [];
+  return [backups?.destinations.length > 0 && make("ul", { class: "tasks" }, backups.destinations.map((/** @type {Row} */ place) => item(place, findings))),
+    ...remarks(backups).map((text) => make("p", null, withCode(text)))];
+}
+
+/**
+ * The destination with the newest good backup.
+ * @param {Row} cluster @returns {Row | undefined}
+ */
+export function lastBackup({ backups }) {
+  return /** @type {Row[]} */ (backups?.destinations ?? []).filter((place) => place.succeeded_at).sort((a, b) => b.succeeded_at.localeCompare(a.succeeded_at))[0];
 }
 
 /** @param {Row | undefined} backups @returns {string[]} */

@@ -1,142 +1,115 @@
-// The Cluster tab and the header's warning: whether events are recorded, and what somebody has to do.
+// The Cluster tab: the cluster's state and findings, its figures, and the details behind them.
 
 import { ask, session, settings } from "./api.js";
-import { backupSection } from "./backups.js";
-import { compactionSection } from "./compaction-section.js";
-import { find, make, say } from "./dom.js";
+import { backupList } from "./backups.js";
+import { tilesSection } from "./cluster-tiles.js";
+import { compactionSection, spaceDetails } from "./compaction-section.js";
+import { find, make } from "./dom.js";
+import { acceptsEvents, dotStyle, summaryOf, tasks } from "./findings.js";
 import { pause, withCode } from "./forms.js";
-import { freeSpace, hostsSection, nodeList } from "./hosts.js";
+import { showHealth } from "./health.js";
+import { hostSteps } from "./host-steps.js";
+import { connections, hostCards } from "./hosts.js";
 import { logSection } from "./log-picture.js";
-import { doNotAnswer, notice, unreached } from "./outage.js";
 import { ownProblemsSection } from "./own-problems.js";
 import { readersSection } from "./readers.js";
-import { PAUSED_BY_SELECTION, hasSelection } from "./refresh.js";
+import { updateChildren } from "./refresh.js";
 import { may, who } from "./session.js";
+import { clock } from "./time.js";
 
-/** @typedef {import("./api.js").Row} Row */
+/** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
 const REFRESH_MILLISECONDS = 2000;
+/** A status that takes longer makes the page say that it is out of date. */
+const TIMEOUT_MILLISECONDS = 8000;
 
 /** The pages with details of the findings whose names begin so. */
 const PAGES = [{ prefix: "mail-failing", permission: "monitors/index", href: "#/monitors" },
   ...["mail-", "notifications-"].map((prefix) => ({ prefix, permission: "notifications/index", href: "#/notifications" }))];
 
-/**
- * Shows a warning in the header, or takes it away if the text is empty.
- * @param {"bad" | "warn"} state @param {string} text
- */
-export function showTrouble(state, text) {
-  find("health").replaceChildren(make("i", { class: `dot ${state}` }), make("span", { title: text }, text));
-  find("health").hidden = !text;
-}
-
-/**
- * Shows the gravest finding in the header, and says over the page when no events are recorded.
- * @param {Row} cluster
- */
-export function showHealth(cluster) {
-  notice(cluster);
-  const [first, ...others] = tasks(cluster);
-  if (!cluster.serves || cluster.disks_full) showTrouble("bad", sentence(cluster));
-  else showTrouble(first?.severity === "critical" ? "bad" : "warn", `${others.length ? `${others.length + 1} warnings: ` : ""}${first?.problem ?? ""}`);
-}
-
 /** @param {AbortSignal} signal */
 export async function showCluster(signal) {
   document.title = "Cluster – Daybook";
   const { cluster: publicID, demo } = await settings();
-  const [hosts, log, compaction, readers, ownProblems] = [hostsSection(demo === "true"), logSection(signal), compactionSection(signal), readersSection(signal), ownProblemsSection()];
-  const [summary, backups, facts] = [make("div", { id: "status" }), make("div"), make("p", { class: "soft foot" })];
-  let isReading = false;
+  const [tiles, log, compactions, readers, ownProblems] = [tilesSection(signal), logSection(signal), compactionSection(signal), readersSection(signal), ownProblemsSection()];
+  const [status, hosts] = [make("div", { id: "status" }), make("div", { id: "hosts" })];
+  const details = detailsSection([
+    ["host-steps", "Add or replace a host", (cluster) => hostSteps(cluster, demo === "true")],
+    ["connections", "Connections", connections], ["segments", "Segments", log.details], ["reader-details", "All readers", readers.details],
+    ["space", "Disk space", spaceDetails], ["backups", "Backups", backupList], ["own-problems", "If Daybook has a problem", ownProblems],
+    ["version", "Version", (cluster) => make("p", null, `Version ${cluster.version}. `, upgradeText(cluster), publicID ? ` Public ID: ${publicID}` : "")]]);
+  const figures = make("div", { class: "stack" }, tiles.element, hosts, log.element, make("div", { class: "halves" }, readers.element, compactions.element), details.element);
+  const page = make("div", { id: "cluster", class: "admin stack" }, status, figures);
+  let [cluster, shownAt, isReading] = [/** @type {Row} */ ({}), new Date(), false];
+
+  function draw() {
+    updateChildren(hosts, hostCards(cluster, tasks(cluster), demo === "true"));
+    for (const section of [tiles, readers, compactions, details]) section.draw(cluster);
+    log.draw(cluster, readers.list(cluster));
+  }
+  function markOutdated() {
+    updateChildren(status, headline("bad", `This server has not responded since ${clock(shownAt)}`), make("p", { class: "soft" }, "The cluster's state is unknown."));
+    figures.hidden = true;
+  }
+
   for (let isFirst = true; !signal.aborted; isFirst = false) {
-    // A command that is being selected stays.
-    if (!isFirst && hasSelection()) {
-      say(PAUSED_BY_SELECTION);
-    } else if ((isFirst || !document.hidden) && session.token) {
-      const cluster = await ask("/v1/cluster", { signal });
-      summary.replaceChildren(...summaryParts(cluster));
-      facts.replaceChildren(`Version ${cluster.version}. `, upgradeText(cluster), publicID ? ` Public ID: ${publicID}` : "");
-      hosts.update(cluster, tasks(cluster));
-      compaction.update(cluster);
-      ownProblems.update(cluster);
-      backups.replaceChildren(backupSection(cluster));
-      if (!summary.isConnected) find("main").replaceChildren(summary, hosts.element, log.element, compaction.element, readers.element, backups, ownProblems.element, facts);
+    if ((isFirst || !document.hidden) && session.token) {
+      const timer = setTimeout(markOutdated, TIMEOUT_MILLISECONDS);
+      cluster = await ask("/v1/cluster", { signal }).finally(() => clearTimeout(timer));
+      [shownAt, figures.hidden] = [new Date(), false];
+      updateChildren(status, ...statusParts(cluster));
+      draw();
+      if (!page.isConnected) find("main").replaceChildren(page);
       showHealth(cluster);
-      // Without a leader these requests are slow, and the status must not wait for them.
-      if (!isReading) {
+      // The status does not wait for the other requests, which need a leader and may be slow.
+      if (!isReading && cluster.serves) {
         isReading = true;
-        readers.update().then((found) => log.update(cluster, found)).finally(() => { isReading = false; });
+        Promise.all([tiles, log, readers, compactions].map((section) => section.read(cluster).then(draw))).finally(() => { isReading = false; });
       }
     }
     await pause(REFRESH_MILLISECONDS, signal);
   }
 }
 
+/**
+ * A row of headings that each open a part. A part without content is hidden.
+ * @param {[id: string, title: string, content: (cluster: Row) => Child | Child[]][]} parts
+ */
+function detailsSection(parts) {
+  const made = parts.map(([id, title, content]) => {
+    const body = make("div", { class: "card" });
+    return { content, body, part: make("details", { id }, make("summary", null, title), body) };
+  });
+  /** @param {Row} cluster */
+  function draw(cluster) {
+    for (const { content, body, part } of made) {
+      updateChildren(body, content(cluster));
+      part.hidden = !body.hasChildNodes();
+    }
+  }
+  return { element: make("div", { class: "more" }, made.map(({ part }) => part)), draw };
+}
+
 /** @param {Row} cluster */
 const upgradeText = ({ upgrade }) => (upgrade?.rules < upgrade?.newest_rules && upgrade.waits_for.length ? `The upgrade waits: ${upgrade.waits_for.join("; ")}.` : "");
 
-/** @param {Row} cluster */
-function summaryParts(cluster) {
-  const found = tasks(cluster);
-  return [make("h1", null, sentence(cluster)), make("p", { class: "lead" }, withCode(outlook(cluster))),
-    found.length ? make("section", null, make("h2", null, who().email && !may("members/index") ? "What to tell whoever runs Daybook" : "What to do"), make("ul", { class: "tasks" }, found.map(taskItem))) : ""];
-}
+/** @param {string} style @param {string} text */
+const headline = (style, text) => make("h1", null, make("i", { class: `dot ${style}` }), text);
 
 /** @param {Row} cluster */
-const isSingle = (cluster) => cluster.nodes.length === 1;
-
-/**
- * What happens next, or on the loss of another node.
- * @param {Row} cluster
- */
-function outlook(cluster) {
-  if (!cluster.serves) return cluster.unreached_leader ? "No events can be sent to this address. The cluster's other addresses may still work."
-    : "Events that were refused must be sent again later.";
-  if (cluster.disks_full) return "What is recorded is safe and can be read. Recording continues as soon as there is free space.";
-  if (isSingle(cluster)) return cluster.nodes[0].reachable ? `The disk has ${freeSpace(cluster.nodes[0])}.` : "";
-  if (cluster.survives_node_loss === false) return `If ${nodeList(cluster.critical_nodes, "or")} fails, no events are recorded.`;
-  if (cluster.clients?.state === "failing") return "If a server fails, clients may be unable to send events to the others.";
-  const unchecked = cluster.serve && cluster.clients?.state !== "usable" ? ` Whether clients can use each server is unchecked${cluster.clients?.unchecked ? `: ${cluster.clients.unchecked}` : ""}.` : "";
-  return cluster.survives_node_loss ? `Daybook has ${cluster.nodes.length} nodes, each with a copy of the log. If any one fails, events are still recorded.${unchecked}`
-    : "Not every node reports its connections, so it is unknown whether recording would continue if one failed.";
-}
-
-/** @param {Row} cluster */
-function sentence(cluster) {
-  const silent = cluster.nodes.filter((/** @type {Row} */ node) => !node.reachable);
-  if (!cluster.serves && cluster.unreached_leader) return `${unreached(cluster)}.`;
-  if (!cluster.serves) return `No events are recorded.${isSingle(cluster) ? "" : ` ${silent.length ? doNotAnswer(silent) : "The nodes have not chosen a leader"}.`}`;
-  if (cluster.disks_full) return `No events are recorded. The ${isSingle(cluster) ? "disk is" : "disks are"} full.`;
-  const [first] = tasks(cluster);
-  if (silent.length && first?.severity !== "critical") return `Events are recorded. ${doNotAnswer(silent)}.`;
-  return first ? "Events are recorded, but something needs attention." : "Daybook is working normally.";
-}
-
-/**
- * The gateway's findings and warnings. An older gateway sends none, which must not pass for health.
- * @param {Row} cluster @returns {Row[]}
- */
-export function tasks(cluster) {
-  const { findings, warnings = [] } = cluster;
-  if (!findings) return [{ problem: "This server runs an older release, which cannot report its problems here.", command: "daybook doctor" }];
-  return [...isSingle(cluster) ? findings.map(withoutNode) : findings, ...warnings.map((/** @type {string} */ problem) => ({ problem }))];
-}
-
-/**
- * A finding of a single server. `daybook serve` has a node's number and address only on paper.
- * @param {Row} finding
- */
-function withoutNode(finding) {
-  // A backup may run on another host.
-  if (finding.finding.startsWith("backup-")) return finding;
-  const problem = finding.problem.replace(/\b([Nn])ode \d+( \(\S+\))?/, (/** @type {string} */ name) => (name[0] === "N" ? "The server" : "the server"));
-  return { ...finding, problem, host: finding.host && "the server" };
+function statusParts(cluster) {
+  const [found, summary] = [tasks(cluster), summaryOf(cluster)];
+  return [headline(acceptsEvents(cluster) ? dotStyle(found[0]) : "bad", summary.headline), make("p", { id: "outlook", class: "soft" }, withCode(summary.outlook)),
+    found.length > 0 && make("section", { class: "card" }, make("h2", null, who().email && !may("members/index") ? "What to tell whoever runs Daybook" : "What to do"),
+      make("ul", { class: "tasks" }, found.map(taskItem)))];
 }
 
 /** @param {Row} task */
-function taskItem({ finding = "", severity, problem, meaning, host, command }) {
+function taskItem(task) {
+  const { finding = "", problem, meaning, host, command } = task;
   const page = PAGES.find(({ prefix, permission }) => finding.startsWith(prefix) && may(permission));
-  return make("li", { "data-finding": finding }, make("i", { class: `dot ${severity === "critical" ? "bad" : "warn"}` }),
+  return make("li", { "data-finding": finding }, make("i", { class: `dot ${dotStyle(task)}` }),
     make("span", null, make("b", null, problem), meaning && [" ", ...withCode(meaning)],
-      command && !(page && finding.startsWith("notifications-")) && [host ? ` On ${host}, run ` : " Run ", make("code", null, command), "."], page && [" ", make("a", { href: page.href }, "Show details")]));
+      command && !(page && finding.startsWith("notifications-")) && [host ? ` On ${host}, run ` : " Run ", make("code", null, command), "."],
+      page && [" ", make("a", { href: page.href, "data-key": finding }, "Show details")]));
 }

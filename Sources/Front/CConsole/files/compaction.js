@@ -146,7 +146,7 @@ function runResult(run, nodes) {
   const freed = run.bytes_freed ?? (figures ? figures.bytes_before - figures.bytes_after : 0);
   const count = run.revisions_removed ?? (figures && expired + figures.events_compacted);
   const removed = typeof count === "number" ? `: ${plural(count, "revision")} removed${effectText(effect, freed, expired, false)}`
-    : ". No running node has figures of it. Settings > Changes lists the segments that it changed.";
+    : ". It is not known how much it removed. Settings > Changes lists the segments that it changed.";
   return { text: `The compaction of ${whole(run.started_at)}, which ${PURPOSES[run.policy] ?? "deletes old events"}, ${ending}${removed}`,
     causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
 }
@@ -155,7 +155,8 @@ function runResult(run, nodes) {
  * The progress or the result of the newest compaction; empty while no leader tells.
  * @param {Row} cluster
  */
-export function lastCompactionText({ compaction, nodes }) {
+export function lastCompactionText({ serves, compaction, nodes }) {
+  if (!serves) return "";
   const run = compaction?.run;
   if (!run) return compaction ? "There has been no compaction yet." : "";
   if (run.state === "under-way") return `The compaction of ${whole(run.started_at)} has done ${run.done_segments} of ${plural(run.segments, "segment")}.`;

@@ -33,6 +33,15 @@ function present(children) {
 }
 
 /**
+ * Sets lengths of an element as shares of its parent's, from 0 to 1.
+ * @param {HTMLElement} element @param {Partial<Record<"left" | "width" | "height", number>>} shares
+ */
+export function sized(element, shares) {
+  for (const [name, share] of Object.entries(shares)) element.style.setProperty(name, `${(100 * share).toFixed(2)}%`);
+  return element;
+}
+
+/**
  * The element with this id, which the page always has.
  * @param {string} id
  */

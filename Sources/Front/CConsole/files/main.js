@@ -2,15 +2,16 @@
 
 import { Refusal, ask, session, settings } from "./api.js";
 import { showChanges } from "./changes.js";
-import { showCluster, showHealth, showTrouble } from "./cluster.js";
+import { showCluster } from "./cluster.js";
 import { showConnect } from "./connect.js";
 import { copy, find, make, say } from "./dom.js";
 import { showEvent } from "./event.js";
 import { showEvents } from "./events.js";
 import { showExport } from "./exports.js";
-import { showNotifications } from "./lists.js";
+import { showHealth, showTrouble } from "./health.js";
 import { showMonitors } from "./monitors.js";
 import { mayOpen, showNavigation, showSettings, startPage } from "./navigation.js";
+import { showNotifications } from "./notifications.js";
 import { isOut, onOutage, outage, tell } from "./outage.js";
 import { showPeople } from "./people.js";
 import { watchProblemCount } from "./problem-count.js";

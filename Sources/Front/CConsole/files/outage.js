@@ -2,6 +2,7 @@
 
 import { list, session } from "./api.js";
 import { find, make } from "./dom.js";
+import { summaryOf } from "./findings.js";
 import { laterRevisions, replayParameters } from "./query.js";
 import { may } from "./session.js";
 import { clock } from "./time.js";
@@ -52,37 +53,24 @@ function askOneNode() {
 export function tell() {
   const place = find("outage");
   // Some pages say it themselves.
-  place.hidden = !down || document.querySelector("main > #status, main > .outage") !== null;
+  place.hidden = !down || document.querySelector("main > #cluster, main > .outage") !== null;
   if (!down) return;
+  const { headline } = summaryOf(down);
   const since = session.heardAt ? ` since ${clock(session.heardAt)}` : "";
   const text = session.asksOneNode
-    ? [make("b", null, "You see one server's copy."), ` What was recorded${since} may be missing. ${headline()}.`]
-    : [make("b", null, `${headline()}.`), " This page may be out of date."];
+    ? [make("b", null, "You see one server's copy."), ` What was recorded${since} may be missing. ${headline}.`]
+    : [make("b", null, `${headline}.`), " This page may be out of date."];
   // A screen reader says it again when it changes, and only then.
   const wanted = text.map((part) => (typeof part === "string" ? part : part.textContent)).join("");
   if (place.firstElementChild?.textContent !== wanted) place.replaceChildren(make("span", null, text), make("a", { href: "#/cluster" }, "See what to do"));
 }
 
-/** @param {Row[]} nodes */
-export function doNotAnswer(nodes) {
-  return `${nodes.length > 1 ? "Nodes" : "Node"} ${nodes.map((node) => node.id).join(" and ")} ${nodes.length > 1 ? "do" : "does"} not answer`;
-}
-
-/** @param {Row} cluster */
-export function unreached(cluster) { return `This server cannot reach node ${cluster.unreached_leader}, which leads the cluster`; }
-
-/** What is known not to work: other gateways may reach a leader that this one does not. */
-function headline() { return `${down?.unreached_leader ? "This server" : "Daybook"} cannot record events now`; }
-
 /** In place of a page that needs more than one node. */
 export function outage() {
-  const nodes = down?.nodes ?? [];
-  const silent = nodes.filter((/** @type {Row} */ node) => !node.reachable);
-  const why = down?.unreached_leader ? `${unreached(down)}.` : nodes.length === 1 ? "It may still be starting." : !silent.length ? "The nodes have not chosen a leader."
-    : `${doNotAnswer(silent)}, and ${Math.floor(nodes.length / 2) + 1} of ${nodes.length} must run.`;
+  const { headline, outlook } = summaryOf(down ?? {});
   const canShow = (REPLACED_BY_EVENTS.test(location.hash) || (SHOWN_BY_ONE.test(location.hash) && !session.asksOneNode)) && may("events/replay");
-  return make("div", { class: "empty outage" }, make("h1", null, headline()),
-    make("p", null, `${why} Events that were refused must be sent again later.`),
+  return make("div", { class: "empty outage" }, make("h1", null, headline),
+    make("p", null, outlook),
     make("p", null, "This page reloads as soon as Daybook works again."),
     make("p", { class: "actions" }, canShow && make("button", { class: "main", onclick: askOneNode }, "Show the events of one server"),
       make("a", { class: "button", href: "#/cluster" }, "See what to do")));

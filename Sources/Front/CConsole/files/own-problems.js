@@ -15,20 +15,15 @@ const MODES = [{ value: "default", title: "Whoever gets the alerts of all script
 export function ownProblemsSection() {
   /** @type {Row} */
   let current = {};
-  const [told, heartbeat] = [make("p"), make("p")];
-  const button = make("button", { onclick: async () => { if (await choose(current)) update(await ask("/v1/cluster")); } }, "Choose who is told");
-  const element = make("section", { id: "own-problems", class: "admin" }, make("h2", null, "If Daybook has a problem"), told, make("p", null, button), heartbeat);
-  /** @param {Row} cluster */
-  function update({ alerting, installation, gateway_sends_mail: sendsMail }) {
-    element.hidden = !alerting;
-    current = alerting ?? {};
-    button.hidden = !current.notify;
-    told.replaceChildren(...withCode(recipientsText(current, sendsMail)));
+  return (/** @type {Row} */ { alerting, installation, gateway_sends_mail: sendsMail }) => {
+    if (!alerting) return [];
+    current = alerting;
     const remedy = installation?.container ? "set `DAYBOOK_HEARTBEAT=TARGET` for its container" : installation?.packaged ? `add \`DAYBOOK_HEARTBEAT=TARGET\` to \`${installation.settings_file}\`, and restart it` : "start it with `--heartbeat TARGET`";
-    heartbeat.replaceChildren(...withCode(`If all of Daybook is down, it cannot tell anybody. Only an outside service that misses its heartbeat can. ${
-      current.heartbeat ? `This server's heartbeat goes to ${current.heartbeat}.` : `This server sends none: ${remedy}.`}`));
-  }
-  return { element, update };
+    return [make("p", null, withCode(recipientsText(current, sendsMail))),
+      make("p", null, current.notify && make("button", { onclick: () => choose(current) }, "Choose who is told")),
+      make("p", null, withCode(`If all of Daybook is down, it cannot send an alert. An outside service can: Daybook sends it a heartbeat, and it alerts you when that stops. ${
+        current.heartbeat ? `This server's heartbeat goes to ${current.heartbeat}.` : `This server sends none: ${remedy}.`}`))];
+  };
 }
 
 /** @param {Row} alerting @param {boolean} sendsMail */

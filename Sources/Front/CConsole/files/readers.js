@@ -1,10 +1,11 @@
 // The Cluster tab's readers: sinks and subscriptions, and how far each is behind.
 
 import { ask } from "./api.js";
-import { make, say } from "./dom.js";
-import { errorText, notes } from "./forms.js";
-import { agreed, table } from "./lists.js";
-import { replaceKeepingFocus } from "./refresh.js";
+import { make, plural } from "./dom.js";
+import { errorText, notes, sectionHead } from "./forms.js";
+import { table } from "./lists.js";
+import { addSubscription, controlSink, isSink, mayReplay, replayFrom } from "./reader-actions.js";
+import { updateChildren } from "./refresh.js";
 import { may } from "./session.js";
 import { moment } from "./time.js";
 
@@ -13,55 +14,74 @@ import { moment } from "./time.js";
 /** `member` is the list's name in the response. */
 const LISTS = [{ member: "sinks", path: "/v1/sinks", permission: "sinks/index" }, { member: "subscriptions", path: "/v1/cluster/subscriptions", permission: "cluster/subscriptions" }];
 
-/** @param {Row} reader */
-const isSink = (reader) => "kind" in reader;
+/** Further readers are only among the details. */
+const CARD_LIMIT = 4;
+/** A reader with an older unread revision is marked. */
+const LAG_SECONDS = 600;
 
-/** @param {Row} sink @param {"test" | "pause" | "resume"} action */
-async function act(sink, action) {
-  if (action === "pause" && !await agreed(`Pause ${sink.name}? It gets the events that it missed when you resume it.`, "Pause")) return;
-  await ask(`/v1/sinks/${sink.name}/${action}`, { method: "POST" });
-  const tested = sink.kind === "syslog" ? "Sent a test event. Check on the syslog server that it arrived" : `${sink.name} accepted a test event`;
-  say(action === "test" ? tested : `${sink.name} is ${action}d`);
+/** @param {Row} reader */
+export const isLagging = (reader) => reader.oldest_unread_age_seconds > LAG_SECONDS;
+
+/** @param {Row} reader */
+const kindText = (reader) => (isSink(reader) ? `${reader.kind} sink` : `subscription${reader.application && ` of ${reader.application}`}`);
+
+/** @param {Row} reader @param {string} text @param {(reader: Row) => unknown} act */
+const button = (reader, text, act) => make("button", { "data-key": `${kindText(reader)} ${reader.name} ${text === "Resume" ? "Pause" : text}`, onclick: () => act(reader) }, text);
+
+/** @param {Row} reader @param {AbortSignal} signal */
+function cardCells(reader, signal) {
+  const { name, state, behind, oldest_unread_at: unreadAt } = reader;
+  return [[make("b", null, name), " ", make("small", { class: "soft" }, isSink(reader) ? "sink" : kindText(reader)), isSink(reader) && state !== "delivering" && make("small", { class: "warn" }, `, ${state}`)],
+    make("span", { class: isLagging(reader) && "warn" }, behind.toLocaleString("en")), unreadAt ? moment(unreadAt) : unreadAt === null ? "nothing unread" : "unknown",
+    mayReplay(reader) && button(reader, "Replay from …", () => replayFrom(reader, signal))];
 }
 
-/** @param {Row} reader @param {() => Promise<unknown>} refresh */
-function cells(reader, refresh) {
-  const { name, kind, state, reason, behind, skipped, last_success_at: deliveredAt } = reader;
-  const first = [make("b", null, name), isSink(reader) ? [`${kind} sink`, make("div", { class: "mono soft" }, reader.address)] : `subscription${reader.application && ` of ${reader.application}`}`,
-    [behind.toLocaleString("en"), reader.oldest_unread_at && make("div", { class: "soft" }, `Unread since ${moment(reader.oldest_unread_at)}`)],
-    make("span", { class: "mono" }, reader.next_sequence)];
+/** @param {Row} reader */
+function detailCells(reader) {
+  const { name, state, reason, behind, skipped, last_success_at: deliveredAt } = reader;
+  const first = [make("b", null, name), [kindText(reader), isSink(reader) && make("div", { class: "mono soft" }, reader.address)], behind.toLocaleString("en"), make("span", { class: "mono" }, reader.next_sequence)];
   if (!isSink(reader)) return [...first, reader.read_until ? "being read" : "not being read", ""];
-  const button = (/** @type {"test" | "pause" | "resume"} */ action, /** @type {string} */ text) => (
-    make("button", { "data-key": `${name} ${action === "test"}`, onclick: () => act(reader, action).then(refresh) }, text));
+  const [action, text] = state === "paused" ? /** @type {const} */ (["resume", "Resume"]) : /** @type {const} */ (["pause", "Pause"]);
   return [...first, [make("i", { class: `dot ${state === "delivering" ? "good" : "warn"}` }), state, reason ? `: ${reason}` : "",
     make("div", { class: "soft" }, deliveredAt ? `Last delivery: ${moment(deliveredAt)}.` : "No delivery yet.", skipped > 0 && ` ${skipped.toLocaleString("en")} skipped.`)],
-  make("span", { class: "actions" }, button("test", "Test"), state === "paused" ? button("resume", "Resume") : button("pause", "Pause"))];
+  make("span", { class: "actions" }, button(reader, "Test", () => controlSink(reader, "test")), button(reader, text, () => controlSink(reader, action)))];
 }
 
 /** @param {AbortSignal} signal */
 export function readersSection(signal) {
   const lists = LISTS.filter(({ permission }) => may(permission));
   const content = make("div");
-  const element = make("section", { id: "readers", class: "admin", hidden: !lists.length }, make("h2", null, "Readers"), content,
-    make("p", { class: "soft" }, "A sink forwards events to another system, such as Splunk: see ", make("code", null, "daybook sink create --help"),
-      ". A subscription remembers how far a program has read. “Behind” counts the sequences that are left, also those that a reader's filter skips."));
-  let shown = "";
+  const element = make("section", { id: "readers", class: "card", hidden: !lists.length },
+    sectionHead("Readers", may("events/subscribe") && make("button", { onclick: addSubscription }, "Add …")), content);
+  /** @type {{ readers: Row[], gaps: string[] }} */
+  let found = { readers: [], gaps: ["The readers have not been read yet."] };
 
-  /** Returns the readers, the one that is furthest behind first. */
-  async function update() {
+  async function read() {
     const gaps = LISTS.filter((list) => !lists.includes(list)).map(({ member }) => `Your access does not include ${member}.`);
-    /** @type {Row[]} */
-    const readers = (await Promise.all(lists.map(({ member, path }) => ask(path, { signal }).then((body) => body[member], (error) => {
+    const readers = await Promise.all(lists.map(({ member, path }) => ask(path, { signal }).then((body) => body[member], (error) => {
       gaps.push(`The ${member} could not be read. ${errorText(error)}`);
       return [];
-    })))).flat().sort((a, b) => b.behind - a.behind);
-    const state = JSON.stringify([readers, gaps], (name, value) => (name === "oldest_unread_age_seconds" ? undefined : value));
-    if (state !== shown) {
-      replaceKeepingFocus(content, (readers.length > 0 || !gaps.length) && table(["Name", "Kind", "Behind", "Next sequence", "State", ""],
-        readers.map((reader) => cells(reader, update)), "There is no sink and no subscription."), notes(gaps, "plain warn"));
-    }
-    shown = state;
-    return readers;
+    })));
+    found = { readers: readers.flat().sort((a, b) => b.behind - a.behind), gaps };
   }
-  return { element, update };
+
+  /**
+   * The readers, the one that is furthest behind first. Without a leader, none is known.
+   * @param {Row} cluster
+   */
+  const list = (cluster) => (cluster.serves ? found.readers : []);
+
+  /** @param {Row} cluster */
+  function draw(cluster) {
+    const [readers, gaps] = [list(cluster), cluster.serves ? found.gaps : ["Their positions are unknown without a leader."]];
+    updateChildren(content, (readers.length > 0 || !gaps.length) && table(["Name", "Behind", "Unread since", ""],
+      readers.slice(0, CARD_LIMIT).map((reader) => cardCells(reader, signal)), "There is no sink and no subscription."),
+    notes([readers.length > CARD_LIMIT && `“All readers” below has ${plural(readers.length - CARD_LIMIT, "more reader")}.`, ...gaps], "plain soft"));
+  }
+
+  const details = (/** @type {Row} */ cluster) => lists.length > 0 && [
+    list(cluster).length > 0 && table(["Name", "Kind", "Behind", "Next sequence", "State", ""], list(cluster).map(detailCells), ""),
+    make("p", { class: "soft" }, "A sink forwards events to another system, such as Splunk: see ", make("code", null, "daybook sink create --help"),
+      ". A subscription remembers how far a program has read. “Behind” counts all revisions after a reader's position. A reader with a filter gets only some of them.")];
+  return { element, read, list, draw, details };
 }

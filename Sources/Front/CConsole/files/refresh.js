@@ -7,9 +7,9 @@ import { moment } from "./time.js";
 /** @typedef {import("./dom.js").Child} Child */
 
 const REFRESH_MILLISECONDS = 30000;
-export const PAUSED_BY_SELECTION = "This page is not updated while text is selected.";
+const PAUSED_BY_SELECTION = "This page is not updated while text is selected.";
 
-export const hasSelection = () => Boolean(getSelection()?.toString());
+const hasSelection = () => Boolean(getSelection()?.toString().trim());
 
 /**
  * Replaces the children of an element. The focus moves to the new element with the same `data-key`.
@@ -18,8 +18,34 @@ export const hasSelection = () => Boolean(getSelection()?.toString());
 export function replaceKeepingFocus(parent, ...children) {
   const key = parent.contains(document.activeElement) && document.activeElement?.getAttribute("data-key");
   parent.replaceChildren(...make("div", null, ...children).childNodes);
-  if (key) /** @type {HTMLElement | null} */ (parent.querySelector(`[data-key="${CSS.escape(key)}"]`))?.focus({ preventScroll: true });
+  if (key) focusKey(parent, key);
 }
+
+/**
+ * Gives an element new children, and replaces only the parts that differ, so the others keep their focus and selection.
+ * A part that stays keeps its listeners, so they may depend only on what its attributes say.
+ * @param {HTMLElement} parent @param {(Child | Child[])[]} children
+ */
+export function updateChildren(parent, ...children) {
+  const key = parent.contains(document.activeElement) && document.activeElement?.getAttribute("data-key");
+  mergeChildren(parent, make("div", null, ...children));
+  if (key) focusKey(parent, key);
+}
+
+/** @param {Node} shown @param {Node} wanted */
+function mergeChildren(shown, wanted) {
+  const parts = [...wanted.childNodes];
+  for (const extra of [...shown.childNodes].slice(parts.length)) extra.remove();
+  parts.forEach((part, index) => {
+    const old = shown.childNodes[index];
+    if (!old) shown.appendChild(part);
+    else if (old.cloneNode().isEqualNode(part.cloneNode())) mergeChildren(old, part);
+    else old.replaceWith(part);
+  });
+}
+
+/** @param {HTMLElement} parent @param {string} key */
+function focusKey(parent, key) { /** @type {HTMLElement | null} */ (parent.querySelector(`[data-key="${CSS.escape(key)}"]`))?.focus({ preventScroll: true }); }
 
 /**
  * Calls `load` regularly while the page is visible, until it is left.

@@ -137,7 +137,16 @@ export function lengthText(seconds) {
 }
 
 /** The same after "every". */
-export const intervalText = (/** @type {number} */ seconds) => lengthText(seconds).replace(/^1 /, "");
+export const intervalText = (/**
+ * A length in its largest unit, rounded down: "14 hours".
+ * @param {number} seconds
+ */
+export function roughDuration(seconds) {
+  const [length, , unit] = UNITS.slice(0, 3).find(([other]) => other <= seconds) ?? [];
+  return length && unit ? plural(Math.floor(seconds / length), unit) : "under a minute";
+}
+
+/** @type {number} */ seconds) => lengthText(seconds).replace(/^1 /, "");
 
 /**
  * Of a field for date and time, by the clocks of the zone that is shown.

@@ -1,0 +1,32 @@
+// What the gateway says of the cluster's health. Behind a load balancer, an older gateway may respond, which says less.
+
+/** @typedef {import("./api.js").Row} Row */
+
+/** @param {Row} cluster */
+export const acceptsEvents = (cluster) => cluster.serves && !cluster.disks_full && !cluster.founding;
+
+/** @param {Row} cluster @returns {{ headline: string, outlook: string }} */
+export const summaryOf = (cluster) => cluster.summary ?? { headline: acceptsEvents(cluster) ? "Accepting events" : "Not accepting events", outlook: "" };
+
+/**
+ * The gateway's findings and warnings. An older gateway sends none, which must not pass for health.
+ * @param {Row} cluster @returns {Row[]}
+ */
+export function tasks({ findings, warnings = [], nodes }) {
+  if (!findings) return [{ problem: "This server runs an older release, which cannot report its problems here.", command: "daybook doctor" }];
+  return [...nodes.length === 1 ? findings.map(withoutNode) : findings, ...warnings.map((/** @type {string} */ problem) => ({ problem }))];
+}
+
+/**
+ * A finding of a single server. `daybook serve` has a node's number and address only on paper.
+ * @param {Row} finding
+ */
+function withoutNode(finding) {
+  // A backup may run on another host.
+  if (finding.finding.startsWith("backup-")) return finding;
+  const problem = finding.problem.replace(/\b([Nn])ode \d+( \(\S+\))?/, (/** @type {string} */ name) => (name[0] === "N" ? "The server" : "the server"));
+  return { ...finding, problem, host: finding.host && "the server" };
+}
+
+/** @param {Row | undefined} task the gravest finding about something, if it has one */
+export const dotStyle = (task) => (!task ? "good" : task.severity === "critical" ? "bad" : "warn");
