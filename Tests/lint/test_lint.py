@@ -1,6 +1,7 @@
 """Formatters, linters and type checkers, and the manual against the code."""
 
 import os
+import re
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,24 @@ from support.tools import run_tool
 CONSOLE = "Sources/Front/CConsole/files"
 # swift format opens all its files at once, and a user's shell often allows only 1,024.
 FILES_PER_RUN = 400
+# What Safari 16.2, Firefox 121 or Chrome 111 lacks, by MDN's browser-compat-data. tsc refuses newer parts of the
+# language's library, such as `Object.groupBy`.
+TOO_NEW = {
+    "*.css": {
+        r"light-dark\(": "use a variable that prefers-color-scheme replaces",
+        r"(?<!-webkit-user-select: none; )(?<!-)user-select": "put -webkit-user-select before it",
+        r"text-decoration: [\w-]+ [^}]": "use the longhand properties",
+        r'(?<!"; )content: "[^"]*" /': "put a content without alternative text before it",
+        r"&": "do not nest rules",
+        r"@media [^{]*[<>]": "use min-width or max-width",
+    },
+    "*.js": {
+        r"\(\?<[=!]": "do without lookbehind",
+        r"\bstatic \{": "do without a static block",
+        r"AbortSignal\.any|URL\.(parse|canParse)\b|Intl\.(Segmenter|DurationFormat)": "do without this function",
+        r"for await \(.* of .*(\.body|Stream\(\)\))\)": "read the stream with getReader",
+    },
+}
 
 
 def test_swift_format():
@@ -35,6 +54,18 @@ def test_ruff():
 
 def test_mypy():
     run_tool(".venv/bin/mypy")
+
+
+def test_the_console_needs_no_newer_browser_than_its_guide_names():
+    found = [
+        f"{file.name}:{number}: {advice}"
+        for files, rules in TOO_NEW.items()
+        for file in sorted(Path(ROOT, CONSOLE).glob(files))
+        for number, line in enumerate(file.read_text().splitlines(), 1)
+        for pattern, advice in rules.items()
+        if re.search(pattern, line)
+    ]
+    assert found == []
 
 
 def test_oxlint():

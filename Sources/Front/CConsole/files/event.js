@@ -159,10 +159,11 @@ function proof(row) {
     button.toggleAttribute("disabled", true);
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
-      if (canCheck()) await check(text, key, row.leaf_hash);
+      const isChecked = canCheck() && await check(text, key, row.leaf_hash);
       const advice = may("events/export") ? "To give an auditor proof that events are unchanged, export a signed archive. " : "";
-      const said = canCheck() ? `This event carries a valid signature from Daybook. ${advice}`
-        : "The browser can check this only over HTTPS. Save the proof, and check it with the command daybook verify. ";
+      const obstacle = canCheck() ? "This browser is too old to check the signature." : "The browser can check this only over HTTPS.";
+      const said = isChecked ? `This event carries a valid signature from Daybook. ${advice}`
+        : `${obstacle} Save the proof, and check it with the command daybook verify. `;
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {
       result.textContent = error instanceof Error ? error.message : String(error);

@@ -44,7 +44,7 @@ async function isSigned(note, verifier) {
 export const canCheck = () => globalThis.crypto?.subtle !== undefined;
 
 /**
- * The size of the signed log that has the event; throws where it has not.
+ * Throws if the event is not in the signed log. Returns false if the browser lacks Ed25519, and so cannot check the log's signature.
  * @param {string} proof @param {string} verifier @param {string} leafHash as the event says it
  */
 export async function check(proof, verifier, leafHash) {
@@ -56,6 +56,11 @@ export async function check(proof, verifier, leafHash) {
   const hex = [...leaf].map((byte) => byte.toString(16).padStart(2, "0")).join("");
   const found = await root(leaf, Number(index.slice(6)), Number(size), path.map(bytes));
   if (hex !== leafHash || !found || !equal(found, bytes(digest))) throw new Error("The check failed: this event does not match the signed log.");
-  if (!await isSigned(note, verifier)) throw new Error("The check failed: the log's signature is not valid.");
-  return Number(size);
+  try {
+    if (!await isSigned(note, verifier)) throw new Error("The check failed: the log's signature is not valid.");
+  } catch (error) {
+    if (error instanceof DOMException && error.name === "NotSupportedError") return false;
+    throw error;
+  }
+  return true;
 }
