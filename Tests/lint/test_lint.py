@@ -24,6 +24,7 @@ TOO_NEW = {
     },
     "*.js": {
         r"\(\?<[=!]": "do without lookbehind",
+        r"datetime-local": "use timeField, because Safari and Firefox take no day without a time",
         r"\bstatic \{": "do without a static block",
         r"AbortSignal\.any|URL\.(parse|canParse)\b|Intl\.(Segmenter|DurationFormat)": "do without this function",
         r"for await \(.* of .*(\.body|Stream\(\)\))\)": "read the stream with getReader",

@@ -336,6 +336,9 @@ static const unsigned char tail_js[] = {
 static const unsigned char targets_js[] = {
 #embed "files/targets.js"
 };
+static const unsigned char time_field_js[] = {
+#embed "files/time-field.js"
+};
 static const unsigned char time_js[] = {
 #embed "files/time.js"
 };
@@ -472,6 +475,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(tabs_js, "tabs.js"),
     FILE_OF(tail_js, "tail.js"),
     FILE_OF(targets_js, "targets.js"),
+    FILE_OF(time_field_js, "time-field.js"),
     FILE_OF(time_js, "time.js"),
     FILE_OF(token_list_js, "token-list.js"),
     FILE_OF(token_text_js, "token-text.js"),

@@ -23,8 +23,8 @@ def fill_hold(page, script):
     page.get_by_label("Name of the case").fill("Audit")
     page.get_by_label("Reason").fill("audit")
     page.get_by_label("Script").fill(script)
-    page.get_by_label("From (").fill("2020-03-01T00:00")
-    page.get_by_label("Before", exact=True).fill("2020-04-01T00:00")
+    page.get_by_label("From (").first.fill("2020-03-01")
+    page.get_by_label("To", exact=True).fill("2020-03-31")
 
 
 def add_viewer(visit, email):
@@ -227,7 +227,7 @@ class TestFirstAttempts:
             page.get_by_role("link", name="Back to now").click()
             expect(row).to_have_count(0)
             press(page, "As of …")
-            page.get_by_label("as Daybook knew them").fill("2021-01-01T00:00")
+            page.get_by_label("as Daybook knew them").first.fill("2021-01-01")
             visit.save(page, "as-of-dialog")
             press(page, "Add")
             expect(page.locator("#past")).to_contain_text("as of 1 Jan 2021")

@@ -90,7 +90,7 @@ def test_a_case_hold_is_counted_and_refuses_an_erasure_by_its_name(visit):
             page.get_by_label("Name of the case").fill(name)
             page.get_by_label("Reason").fill("tax audit")
             page.get_by_label("Script").fill(script)
-            page.get_by_label("From (").fill("2020-03-01T00:00")
+            page.get_by_label("From (").first.fill("2020-03-01")
             if name == "4711":
                 expect(page.locator("#coverage")).to_contain_text("This protects 2 events from deletion.")
                 visit.look(page, "case")

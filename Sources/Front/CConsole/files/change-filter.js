@@ -1,7 +1,7 @@
 // What the Changes page looks for: in its address, in its form, and as conditions of a replay.
 
 import { make } from "./dom.js";
-import { fromField, toField } from "./time.js";
+import { timeField } from "./time-field.js";
 
 /**
  * `since` and `until` are recording times. With `all`, logins and recorded reads are shown too. `token` is the ID of their writer.
@@ -51,8 +51,7 @@ export function filterForm(filter, applications) {
   const apply = (/** @type {Event} */ event) => {
     event.preventDefault();
     const typed = new FormData(form);
-    const [since, until] = ["since", "until"].map((name) => typed.get(name) && fromField(String(typed.get(name))));
-    const text = given({ ...Object.fromEntries(typed), search: String(typed.get("search")).trim(), since, until }).toString();
+    const text = given({ ...Object.fromEntries(typed), search: String(typed.get("search")).trim() }).toString();
     const target = `#/changes${text && `?${text}`}`;
     if (target === location.hash) dispatchEvent(new HashChangeEvent("hashchange")); else location.hash = target;
   };
@@ -60,16 +59,14 @@ export function filterForm(filter, applications) {
   /** @param {"kind" | "application"} name @param {string} label @param {string[][]} options */
   const choice = (name, label, options) => make("select", { name, id: `changes-${name}`, "aria-label": label, class: filter[name] && "chosen", onchange },
     options.map(([value, text]) => make("option", { value, selected: value === filter[name] }, text)));
-  /** @param {"since" | "until"} name @param {string} label */
-  const time = (name, label) => make("label", null, `${label} `,
-    make("input", { type: "datetime-local", name, id: `changes-${name}`, max: "9999-12-31T23:59", value: filter[name] && toField(filter[name]).slice(0, 16) }));
   const slugs = [...new Set([...applications, filter.application])].filter(Boolean).sort();
   const form = /** @type {HTMLFormElement} */ (make("form", { class: "query change-filter", role: "search", onsubmit: apply },
     make("span", { class: "searchbox" }, make("input", { id: "search", name: "search", type: "search", value: filter.search, maxlength: 255, autocomplete: "off",
       placeholder: "Name, IP address or text", "aria-label": "Search changes" })),
     choice("kind", "Kind of change", [["", "All kinds"], ...Object.entries(KINDS).map(([kind, [label]]) => [kind, label])]),
     choice("application", "Application", [["", "All applications"], ...slugs.map((slug) => [slug, slug])]),
-    time("since", "From"), time("until", "Before"), make("button", { id: "changes-apply" }, "Search"),
+    make("div", { class: "period" }, timeField("since", "From", { value: filter.since }).element,
+      timeField("until", "To", { value: filter.until, isEnd: true }).element, make("button", { id: "changes-apply" }, "Search")),
     make("div", { class: "shortcuts" },
       make("label", null, make("input", { type: "checkbox", name: "all", id: "changes-all", checked: filter.all, onchange }), " Also show routine entries, such as logins"),
       filter.token && make("label", null, make("input", { type: "checkbox", name: "token", value: filter.token, checked: true, onchange }), ` Only by the token ${filter.token}`),

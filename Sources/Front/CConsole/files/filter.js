@@ -3,7 +3,8 @@
 import { make } from "./dom.js";
 import { adding, address, withTypedText } from "./query.js";
 import { may } from "./session.js";
-import { fromField, toField, today } from "./time.js";
+import { timeField } from "./time-field.js";
+import { fromField, today } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query */
 
@@ -17,14 +18,15 @@ export function askForFilter(query, kind = "script_name", page = "events") {
   const place = make("div");
   const isPeriod = () => ["", "recorded_"].includes(name.value);
   const field = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (document.getElementById(id));
+  const since = timeField("filter-since", "From", { value: fromField(today()) });
+  const until = timeField("filter-until", "To", { isEnd: true });
+  const asOf = timeField("filter-as-of", "Show events as Daybook knew them on", { value: fromField(today()), required: true, max: new Date().toISOString() });
   const draw = () => {
     const isFlag = ["running", "finished"].includes(name.value);
     place.replaceChildren(.../** @type {Node[]} */ (isFlag ? [] : isPeriod() ? [
-      make("label", { for: "filter-from" }, "From"), make("input", { type: "datetime-local", max: "9999-12-31T23:59", id: "filter-from", value: `${today()}T00:00` }),
-      make("label", { for: "filter-until" }, "Before"), make("input", { type: "datetime-local", max: "9999-12-31T23:59", id: "filter-until" }),
+      since.element, until.element,
     ] : name.value === "as_of" ? [
-      make("label", { for: "filter-moment" }, "Show events as Daybook knew them at"),
-      make("input", { type: "datetime-local", max: toField(new Date().toISOString()).slice(0, 16), id: "filter-moment", required: true, value: `${today()}T00:00` }),
+      asOf.element,
     ] : name.value === "longer_than" ? [
       make("label", { for: "filter-value" }, "Seconds"), make("input", { type: "number", min: 0, id: "filter-value", required: true }),
     ] : [
@@ -36,10 +38,9 @@ export function askForFilter(query, kind = "script_name", page = "events") {
   name.onchange = draw;
   const chosen = () => {
     if (isPeriod()) {
-      return [["since", field("filter-from").value], ["until", field("filter-until").value]].filter(([, time]) => time)
-        .map(([edge, time]) => `${name.value}${edge}:${fromField(time)}`);
+      return [["since", since.get()], ["until", until.get()]].filter(([, time]) => time).map(([edge, time]) => `${name.value}${edge}:${time}`);
     }
-    if (name.value === "as_of") return [`as_of:${fromField(field("filter-moment").value)}`];
+    if (name.value === "as_of") return [`as_of:${asOf.get()}`];
     const value = field("filter-value");
     return [value ? `${field("filter-not")?.checked ? "not_" : ""}${name.value}:${value.value}` : name.value];
   };

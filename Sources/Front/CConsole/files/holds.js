@@ -7,7 +7,8 @@ import { findByIDs } from "./erasure-search.js";
 import { checkbox, errorText, field, formDialog, pause, reasonField, sectionHead, select } from "./forms.js";
 import { agreed, table } from "./lists.js";
 import { may } from "./session.js";
-import { fromField, moment, periodText, zoneName } from "./time.js";
+import { timeField } from "./time-field.js";
+import { moment, periodText, zoneName } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -187,10 +188,9 @@ function planParts({ count, isEmpty }) {
 /** @param {AbortSignal} signal */
 async function holdCase(signal) {
   const applications = await readApplications(signal);
-  const time = (/** @type {unknown} */ value) => (/^[12]\d{3}-/.test(String(value)) ? fromField(String(value)) : undefined);
   const read = (/** @type {FormData} */ given) => ({ application: String(given.get("application")) || undefined, script_name: String(given.get("script_name")) || undefined,
-    since: time(given.get("since")), before: time(given.get("until")) });
-  const range = { type: "datetime-local", min: "1970-01-02T00:00", max: "2999-12-31T00:00" };
+    since: String(given.get("since")) || undefined, before: String(given.get("until")) || undefined });
+  const range = { min: "1970-01-02T00:00:00.000Z", max: "2999-12-31T00:00:00.000Z" };
   const consent = checkbox("anyway", "Save the hold anyway");
   const preview = make("div", { id: "coverage", role: "status" });
   let [counting, counted] = [new AbortController(), ""];
@@ -219,7 +219,7 @@ async function holdCase(signal) {
   consent.hidden = true;
   await formDialog("Hold many events", "Hold", [field("name", "Name of the case", "", { required: true, placeholder: "Tax audit 2026", autocomplete: "off" }), reasonField(),
     make("div", { class: "side-by-side" }, select("application", "Application", [["", "Any"], ...applications.options]), field("script_name", "Script, exactly as named", "", { placeholder: "Any" }),
-      field("since", `From (${zoneName()})`, "", range), field("until", "Before", "", range)), preview, consent],
+      timeField("since", `From (${zoneName()})`, range).element, timeField("until", "To", { ...range, isEnd: true }).element), preview, consent],
   (given) => { recount(given); return ""; },
   async (given) => {
     const shown = plan;

@@ -6,14 +6,12 @@ import { make, say } from "./dom.js";
 import { checkbox, field, formDialog, select, showFields } from "./forms.js";
 import { monitorPath } from "./monitor-form.js";
 import { cronText } from "./monitor-schedule.js";
-import { currentZone, fromField, lengthText, moment, toField } from "./time.js";
+import { timeField } from "./time-field.js";
+import { currentZone, lengthText, moment, toISO } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
-const HOUR = 3600000;
-
-/** @param {HTMLElement} label */
-const inputOf = (label) => /** @type {HTMLInputElement} */ (label.querySelector("input"));
+const MINUTE = 60000;
 
 /** @param {string} name @param {string} label @param {string} all the text of the empty choice @param {string[]} names */
 const nameChoice = (name, label, all, names) => select(name, label, [["", all], ...names.sort((one, other) => one.localeCompare(other)).map((text) => /** @type {[string, string]} */ ([text, text]))]);
@@ -35,16 +33,14 @@ export async function muteScript({ script_name: name }, monitors, hosts) {
 
 /** @param {string} subject @param {Row[]} monitors @param {HTMLElement} names the fields that say what is muted */
 function askForMute(subject, monitors, names) {
-  const from = field("from", "From (empty means right away)", "", { type: "datetime-local" });
+  const from = timeField("from", "From (empty means right away)");
   const after = (/** @type {number} */ hours) => {
-    const start = inputOf(from).value ? Date.parse(fromField(inputOf(from).value)) : Date.now();
-    return toField(new Date(start + hours * HOUR).toISOString()).slice(0, 16);
+    const start = from.get() ? Date.parse(from.get()) : Date.now();
+    return toISO((Math.floor(start / MINUTE) + hours * 60) * MINUTE);
   };
-  const until = field("until", `Until (${currentZone()})`, after(24), { type: "datetime-local", required: true, min: after(0) });
-  const preset = (/** @type {string} */ text, /** @type {number} */ hours) => make("button", {
-    type: "button", onclick: () => { inputOf(until).value = after(hours); },
-  }, text);
-  const once = make("div", null, make("div", { class: "fields-pair" }, from, until),
+  const until = timeField("until", `Until (${currentZone()})`, { value: after(24), isEnd: true, required: true, min: after(0) });
+  const preset = (/** @type {string} */ text, /** @type {number} */ hours) => make("button", { type: "button", onclick: () => until.set(after(hours)) }, text);
+  const once = make("div", null, make("div", { class: "fields-pair" }, from.element, until.element),
     make("div", { class: "actions presets" }, preset("1 hour", 1), preset("1 day", 24), preset("1 week", 168)));
   const repeated = make("div", { class: "fields-pair" },
     field("cron", `Begins at (a cron expression, ${currentZone()})`, "", { autocomplete: "off", spellcheck: "false", required: true, placeholder: "0 2 * * 0", class: "mono" }),
@@ -71,7 +67,7 @@ function readFields(given) {
   const text = (/** @type {string} */ name) => String(given.get(name) ?? "");
   const times = given.has("repeats")
     ? { cron: text("cron"), duration_seconds: Number(text("minutes")) * 60, time_zone: currentZone() }
-    : { from: text("from") && fromField(text("from")), until: fromField(text("until")) };
+    : { from: text("from"), until: text("until") };
   return Object.fromEntries(Object.entries({ host_name: text("host_name"), script_name: text("script_name"), ...times }).filter(([, value]) => value));
 }
 

@@ -27,14 +27,11 @@ function periods() {
     ...Array.from({ length: month + 12 }, (_, ago) => /** @type {[string, string, string]} */ ([name.format(new Date(first(ago))), first(ago), first(ago - 1)]))];
 }
 
-/** @param {string} day */
-const edge = (day) => (day ? fromField(day.includes("T") ? day : `${day}T00:00`) : "");
-
 /**
  * The filter for so many days, today among them.
  * @param {number} days
  */
-export const lastDays = (days) => `since:${edge(new Date(Date.parse(today()) - (days - 1) * 86400000).toISOString().slice(0, 10))}`;
+export const lastDays = (days) => `since:${fromField(new Date(Date.parse(today()) - (days - 1) * 86400000).toISOString().slice(0, 10))}`;
 
 /**
  * The times at which a period begins and ends, as far as it has them.
@@ -82,7 +79,7 @@ export function periodWords(edges) {
  */
 export function periodFilters(name) {
   const [, from, until] = periods().find(([other]) => other === name) ?? [];
-  return [...(from ? [`since:${edge(from)}`] : []), ...(until ? [`until:${edge(until)}`] : [])];
+  return [...(from ? [`since:${fromField(from)}`] : []), ...(until ? [`until:${fromField(until)}`] : [])];
 }
 
 /**
@@ -91,8 +88,8 @@ export function periodFilters(name) {
  */
 export function periodName(query) {
   const edges = query.filters.filter(isEdge);
-  return periods().find(([, from, until]) => edges.length === (until ? 2 : 1) && edges.includes(`since:${edge(from)}`)
-    && (!until || edges.includes(`until:${edge(until)}`)))?.[0];
+  return periods().find(([, from, until]) => edges.length === (until ? 2 : 1) && edges.includes(`since:${fromField(from)}`)
+    && (!until || edges.includes(`until:${fromField(until)}`)))?.[0];
 }
 
 /** @param {Query} query @param {string} [page] that shows the chosen period */

@@ -35,7 +35,7 @@ export function timeElement(time) { return make("time", { datetime: time, title:
 
 /** @param {string} time today's is named so, because a bare clock time beside durations reads as one */
 export function timeText(time) {
-  const name = day(time) === day(new Date()) ? "today" : day(time) === day(new Date(Date.parse(fromField(`${today()}T00:00`)) - 1)) && "yesterday";
+  const name = day(time) === day(new Date()) ? "today" : day(time) === day(new Date(Date.parse(fromField(today())) - 1)) && "yesterday";
   return name ? `${name}, ${clock(time).slice(0, 5)}` : moment(time);
 }
 

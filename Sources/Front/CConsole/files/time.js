@@ -16,7 +16,7 @@ const RENAMED = {
 };
 /** The times that the API takes: years 1 to 9999. */
 export const [EARLIEST, LATEST] = [Date.parse("0001-01-01T00:00:00Z"), Date.parse("9999-12-31T23:59:59.999Z")];
-const DAY = 86400000;
+export const DAY = 86400000;
 
 const LOCAL = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
 let zone = localStorage.getItem("zone") === "UTC" || LOCAL === "Etc/Unknown" ? "UTC" : LOCAL;
@@ -167,15 +167,15 @@ export function toISO(milliseconds) { return new Date(Math.min(Math.max(millisec
 export function today() { return toField(new Date().toISOString()).slice(0, 10); }
 
 /**
- * The moment that such a field means, as the API takes it.
+ * The moment that such a field means, as the API takes it. A day alone means its start.
  * @param {string} field
  */
 export function fromField(field) {
-  const shown = new Date(`${field}${field.length === 16 ? ":00" : ""}Z`);
+  const shown = new Date(`${field}${"T00:00:00".slice(field.length - 10)}Z`);
   // What the clocks of the zone are ahead: asked for twice, because they may have been put forward in between.
-  let ahead = offset(shown);
-  ahead = offset(new Date(shown.getTime() - ahead));
-  return toISO(shown.getTime() - ahead);
+  const ahead = offset(new Date(shown.getTime() - offset(shown)));
+  // A time that the clocks skip moves forward, so that a day without a midnight does not start on the day before.
+  return toISO(shown.getTime() - Math.min(ahead, offset(new Date(shown.getTime() - ahead))));
 }
 
 /**
