@@ -110,7 +110,7 @@ const valueText = (value) => [value ?? []].flat().map((part) => (typeof part ===
  */
 function fieldValueText(name, value) {
   if (name === "reach") return REACHES[String(value)] ?? valueText(value);
-  if (/(since|until|until_time|_at|^from)$/.test(name) && TIME.test(String(value))) return whole(String(value));
+  if (/(since|before|until|until_time|_at|^from)$/.test(name) && TIME.test(String(value))) return whole(String(value));
   if (name === "permissions" && Array.isArray(value)) return presetOf(value)?.title ?? valueText(value);
   if (name !== "targets") return valueText(value);
   return valueText(value).replace(/(\w+):([^\s,]+)/g, (_, kind, target) => targetName(kind, target));
