@@ -5,10 +5,10 @@ import { compactOnce, lastCompactionText } from "./compaction.js";
 import { make, plural, say } from "./dom.js";
 import { errorText, notes, sectionHead } from "./forms.js";
 import { agreed, table } from "./lists.js";
+import { timeText } from "./problems.js";
 import { updateChildren } from "./refresh.js";
 import { may } from "./session.js";
 import { size, spaceTable } from "./space.js";
-import { moment } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -26,7 +26,7 @@ function keptText(policy) {
 /** @param {Row} run */
 function cells({ started_at: startedAt, policy, result, revisions_removed: removed, bytes_freed: freed }) {
   const remark = result ? RESULTS[result] ?? "did not complete" : "result unknown";
-  return [[moment(startedAt), remark && make("small", { class: "warn" }, ` ${remark}`)], keptText(policy), removed?.toLocaleString("en") ?? "unknown",
+  return [[timeText(startedAt), remark && make("small", { class: "warn" }, ` ${remark}`)], keptText(policy), typeof removed === "number" ? plural(removed, "revision") : "unknown",
     typeof freed === "number" ? freed > 0 ? size(freed) : "nothing" : "unknown"];
 }
 
@@ -63,7 +63,7 @@ export function compactionSection(signal) {
     // The status has the newest run's present figures, and the list has its whole policy.
     const [same] = listed.runs.filter((row) => row.started_at === run?.started_at);
     const runs = run ? [{ ...same, ...run, policy: same?.policy ?? run.policy, result: run.state }, ...listed.runs.filter((row) => row !== same)] : [];
-    return updateChildren(content, table(["When", "Kept", "Revisions removed", "Freed"], runs.slice(0, RUN_LIMIT).map(cells), "There has been no compaction yet."),
+    return updateChildren(content, table(["When", "Kept", "Removed", "Freed"], runs.slice(0, RUN_LIMIT).map(cells), "There has been no compaction yet."),
       run?.state === "under-way" && make("p", { id: "compaction-progress" }, `${run.done_segments} of ${plural(run.segments, "segment")} done. `,
         may("compactions/create") && make("button", { "data-key": "stop", onclick: stop }, "Stop …")),
       notes([erasures > 0 && `${plural(erasures, "erasure")} still to be deleted from disk.`, listed.error], "plain soft"));

@@ -141,8 +141,10 @@ export function newPassword(given) {
 export const reasonField = () => field("reason", "Reason (kept forever, so leave out personal data)", "", { required: true, maxlength: 1000, autocomplete: "off" });
 
 /** @param {string} text @param {string} what @param {string} id */
-export const copyBlock = (text, what, id) => make("div", { class: "copyable" }, make("pre", { id, tabindex: "0" }, text),
-  make("button", { type: "button", "aria-label": `Copy the ${what.toLowerCase()}`, onclick: () => copy(text, what) }, "Copy"));
+export function copyBlock(text, what, id) {
+  const block = make("pre", { id, tabindex: "0" }, text);
+  return make("div", { class: "copyable" }, block, make("button", { type: "button", "aria-label": `Copy the ${what.toLowerCase()}`, onclick: () => copy(block.textContent ?? "", what) }, "Copy"));
+}
 
 /**
  * Each word is a box, because a browser would break a line after the dash of a flag.

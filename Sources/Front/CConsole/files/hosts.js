@@ -27,12 +27,12 @@ function freeSpace({ disk_free_bytes: free = 0, days_left: days }) {
 function card(node, isSingle, tasks) {
   const { state, position, note } = nodeSummary(node);
   const isFaulty = FAULTY_STATES.includes(state);
-  const facts = [!isSingle && node.address, node.disk_total_bytes > 0 && make("span", { class: node.disk_low && "bad" }, freeSpace(node))].filter(Boolean);
+  const facts = [!isSingle && make("span", null, node.address), node.disk_total_bytes > 0 && make("span", { class: node.disk_low && "bad" }, freeSpace(node))];
   return make("article", { class: `card ${isFaulty ? "bad" : ""}`, "data-node": node.id },
     make("h2", null, make("i", { class: `dot ${isFaulty ? "bad" : dotStyle(tasks.find((task) => task.node === node.id))}` }), isSingle ? "This host" : `Node ${node.id}`,
       make("small", { class: `role ${state === "Leader" ? "leader" : ""}` }, isSingle && state === "Leader" ? "Running" : state)),
     make("p", null, make("span", { class: "position" }, position), note && `. ${note}`),
-    make("small", { class: "soft" }, facts.flatMap((fact, index) => (index ? [" · ", fact] : [fact]))));
+    make("small", { class: "facts soft" }, facts));
 }
 
 /** @param {Row} cluster @param {Row[]} tasks @param {boolean} isDemo */

@@ -80,8 +80,9 @@ function nodeLanes(nodes) {
   const key = (/** @type {Row} */ node) => `${node.confirmed_sequence} ${nodeSummary(node).position}`;
   return [...new Set(nodes.map(key))].map((shared) => {
     const group = nodes.filter((node) => key(node) === shared);
-    const name = nodes.length === 1 ? "This host" : group.length === nodes.length ? "All nodes" : `N${nodeList(group.map((node) => node.id)).slice(1)}`;
-    return { name, kind: "node", text: nodeSummary(group[0]).position, next: group[0].confirmed_sequence };
+    const name = nodes.length === 1 ? "This host" : group.length === nodes.length ? "All nodes"
+      : group.length > 4 ? `${group.length} nodes` : `N${nodeList(group.map((node) => node.id)).slice(1)}`;
+    return { name, kind: "node", text: nodeSummary(group[0]).position.replace(/^Has/, group.length > 1 ? "Have" : "Has"), next: group[0].confirmed_sequence };
   });
 }
 

@@ -25,8 +25,11 @@ export const isLagging = (reader) => reader.oldest_unread_age_seconds > LAG_SECO
 /** @param {Row} reader */
 const kindText = (reader) => (isSink(reader) ? `${reader.kind} sink` : `subscription${reader.application && ` of ${reader.application}`}`);
 
-/** @param {Row} reader @param {string} text @param {(reader: Row) => unknown} act */
-const button = (reader, text, act) => make("button", { "data-key": `${kindText(reader)} ${reader.name} ${text === "Resume" ? "Pause" : text}`, onclick: () => act(reader) }, text);
+/**
+ * Pause and Resume share a key, so the focus passes from one to the other.
+ * @param {Row} reader @param {string} text @param {() => unknown} act
+ */
+const button = (reader, text, act) => make("button", { value: text, "data-key": `${kindText(reader)} ${reader.name} ${text.replace("Resume", "Pause")}`, onclick: act }, text);
 
 /** @param {Row} reader @param {AbortSignal} signal */
 function cardCells(reader, signal) {

@@ -137,7 +137,9 @@ export function lengthText(seconds) {
 }
 
 /** The same after "every". */
-export const intervalText = (/**
+export const intervalText = (/** @type {number} */ seconds) => lengthText(seconds).replace(/^1 /, "");
+
+/**
  * A length in its largest unit, rounded down: "14 hours".
  * @param {number} seconds
  */
@@ -145,8 +147,6 @@ export function roughDuration(seconds) {
   const [length, , unit] = UNITS.slice(0, 3).find(([other]) => other <= seconds) ?? [];
   return length && unit ? plural(Math.floor(seconds / length), unit) : "under a minute";
 }
-
-/** @type {number} */ seconds) => lengthText(seconds).replace(/^1 /, "");
 
 /**
  * Of a field for date and time, by the clocks of the zone that is shown.

@@ -99,7 +99,7 @@ extension ClusterExamination {
         guard isServe else {
             return
                 " Only if they are lost for good, make a new cluster from a remaining node with "
-                + "`daybook restore`, which loses the events that this node lacks."
+                + "`daybook restore`, which loses the events that it lacks."
         }
         let guide =
             installation.joinsByList
