@@ -1,6 +1,7 @@
 """Formatters, linters and type checkers, and the manual against the code."""
 
 import os
+import graphlib
 import re
 from pathlib import Path
 
@@ -67,6 +68,15 @@ def test_the_console_needs_no_newer_browser_than_its_guide_names():
         if re.search(pattern, line)
     ]
     assert found == []
+
+
+def test_the_console_has_no_circle_of_imports():
+    imports = {
+        file.name: re.findall(r'^import [^;]*"\./(.+\.js)";', file.read_text(), re.MULTILINE)
+        for file in Path(ROOT, CONSOLE).glob("*.js")
+    }
+    assert "lists.js" in imports["readers.js"]
+    graphlib.TopologicalSorter(imports).prepare()
 
 
 def test_oxlint():

@@ -103,12 +103,17 @@ class TestCommands:
         box.run("role", "delete", "auditor").expect(0, "deleted planox2/auditor")
         box.run("role", "delete", "client").expect(2, "planox2/client")
 
+    def test_a_usual_word_leads_to_its_command_before_a_similar_spelling(self, box):
+        meant = {"tail": "replay", "post": "append", "lag": "subscription list", "nodes": "status"}
+        for words, command in (meant | {"host list": "member list", "host remove db2": "member delete"}).items():
+            box.run(*words.split()).expect(2, f"did you mean {command}")
+
     def test_status_begins_with_a_sentence_on_a_terminal_only(self, box):
         brief = run_on_terminal(box, "status").expect(0, "free disk space: ").output
-        assert re.match(r"Daybook itself is .*accepting events.*\.\n.*`daybook scripts`", brief)
+        assert brief.startswith(box.run("status", "--json").json["summary"]["headline"] + ".\nTo see whether your scripts")
         assert "TERM" not in brief and "in term" not in brief
         verbose = run_on_terminal(box, "status", "--verbose").expect(0, "COMMIT").output
-        assert verbose.startswith("Daybook itself is ")
+        assert verbose.startswith("Accepting events, ")
         piped = box.run("status").expect(0, "\ntakes events: node 1 leads in term ").stdout
         assert piped.startswith("cluster ")
         assert re.search(r"NODE +ADDRESS +ROLE +TERM +COMMIT +APPLIED +LAG +FREE +DAYS LEFT", piped)

@@ -276,7 +276,7 @@ class TestOutage:
         with console.page(cluster.admin_token) as page:
             page.goto(f"{console.url}#/cluster")
             cluster.kill(first)
-            expect(page.get_by_role("heading", level=1)).to_contain_text(f"Node {first} does not answer")
+            expect(page.get_by_role("heading", level=1)).to_contain_text(f"node {first} is down")
             console.take(page, "cluster-silent")
             until(lambda: cluster.leader() != first, 60, "another node leads")
 
@@ -285,10 +285,10 @@ class TestOutage:
         page.goto(f"{console.url}#/events")
         expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
         cluster.kill(second)
-        expect(page.locator("#outage")).to_contain_text("cannot record events now")
+        expect(page.locator("#outage")).to_contain_text("Not accepting events")
         console.take(page, "no-majority-while-open")
         page.get_by_role("link", name="Not finished").click()
-        heading = page.get_by_role("heading", name="Daybook cannot record events now")
+        heading = page.get_by_role("heading", name="Not accepting events")
         expect(heading).to_be_visible()
         console.take(page, "no-majority")
         page.get_by_role("button", name="Show the events of one server").click()
@@ -331,7 +331,9 @@ def test_the_cluster_page_shows_the_space_and_previews_only_on_request(console):
         requests = []
         page.on("request", lambda request: requests.append(request.url))
         page.goto(f"{console.url}#/cluster")
+        page.locator("#disk").get_by_role("button", name="details").click()
         section = page.locator("#space")
+        expect(section.locator("table")).to_be_visible()
         expect(section.locator("tbody tr")).to_have_count(3)
         expect(section.locator("tbody tr").first).to_contain_text("unknown")
         expect(page.locator("#compaction button")).to_have_text("Compact …")

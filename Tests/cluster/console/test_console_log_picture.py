@@ -23,15 +23,15 @@ def segments(count):
     ("count", "bars", "caption"),
     [
         (0, 0, "All events are in the open segment"),
-        (1, 1, "1 archived segment of 16.0 MiB before compression, 0 compacted"),
+        (1, 1, "1 archived segment, 16.0 MiB in all before compression"),
         (51, 26, "up to 2 segments"),
-        (5000, 50, "5,000 archived segments of 48.8 GiB before compression, 2,500 compacted"),
+        (5000, 50, "5,000 archived segments, 48.8 GiB in all before compression"),
     ],
 )
 def test_the_picture_is_readable(visit, count, bars, caption):
     visit.server.append([event("one")])
     status = visit.server.status()
-    status["next_sequence"] = status["nodes"][0]["next_sequence"] = 100 * count + 40
+    status["next_sequence"] = status["nodes"][0]["confirmed_sequence"] = 100 * count + 40
     reader = {"name": "<b>slow</b>", "application": "planox2", "next_sequence": 50 * count, "behind": 50 * count + 40}
     with visit.page(visit.server.admin_token, "#/settings") as page:
         page.route("**/v1/cluster", lambda route: route.fulfill(json=status))
@@ -40,11 +40,11 @@ def test_the_picture_is_readable(visit, count, bars, caption):
         page.goto(visit.address("#/cluster"))
         picture = page.get_by_role("img", name=caption)
         expect(picture.locator(".segment:not(.open)")).to_have_count(bars)
-        expect(page.locator("#log tbody tr")).to_have_count(bars)
-        expect(page.locator(".lanes .reader")).to_have_text(f"Reader <b>slow</b>{reader['behind']:,} behind")
+        expect(page.locator("#segments tbody tr")).to_have_count(bars)
+        expect(page.locator(".lanes .reader")).to_have_text(f"<b>slow</b>{reader['behind']:,} behind")
         visit.look_twice(page, f"log-{count}")
         resize(page, PHONE)
-        assert min(picture.locator(".segment").evaluate_all("bars => bars.map(bar => bar.offsetWidth)")) >= 4
+        assert min(picture.locator(".segment:not(.open)").evaluate_all("bars => bars.map(bar => bar.offsetWidth)"), default=3) >= 3
 
 
 def test_lists_that_cannot_be_read_are_not_called_empty(visit):
@@ -70,6 +70,6 @@ def test_a_container_gets_steps_for_containers(visit, count):
         page.route("**/v1/cluster", lambda route: route.fulfill(json=status))
         page.goto(visit.address("#/cluster"))
         page.get_by_text("Add or replace a host").click()
-        expect(page.locator("#hosts")).to_contain_text("Add two names to DAYBOOK_CLUSTER_HOSTS")
-        expect(page.locator("#hosts")).not_to_contain_text("host invite")
+        expect(page.locator("#host-steps")).to_contain_text("Add two names to DAYBOOK_CLUSTER_HOSTS")
+        expect(page.locator("#host-steps")).not_to_contain_text("host invite")
         visit.look_twice(page, f"container-hosts-{count}")

@@ -52,7 +52,7 @@ def test_the_root_leads_browsers_to_the_console_and_stays_a_404_for_programs(ser
 def test_a_healthy_server_does_not_speak_of_nodes_and_only_a_demo_has_its_banner(scene):
     page = scene.page
     scene.open(path="cluster")
-    expect(page.get_by_role("heading", level=1)).to_have_text("Daybook is working normally.")
+    expect(page.get_by_role("heading", level=1)).to_have_text("Accepting events, with no known problem")
     expect(page.locator("#health")).to_be_hidden()
     assert not re.search("(?i)leader|node|7401", page.locator("body").inner_text())
     expect(page.locator("#demo")).to_have_count(0)

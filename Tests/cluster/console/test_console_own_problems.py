@@ -1,13 +1,14 @@
 """The Cluster tab says and changes who hears of Daybook's own problems."""
 
 from playwright.sync_api import expect
-from support.console_visit import press
+from support.console_visit import open_details, press
 
 
 def test_recipients_are_chosen_on_the_status_page(visit, server):
     server.restart(1, "--sink-allow", "127.0.0.1")
     server.call("POST", "/v1/targets", {"name": "phone", "kind": "ntfy", "secret": f"{server.url}/phone"})
     with visit.page(server.admin_token, "#/cluster") as page:
+        open_details(page, "If Daybook has a problem")
         section = page.locator("#own-problems")
         expect(section).to_contain_text("Nobody is told yet")
         expect(section).to_contain_text("--heartbeat")
@@ -32,6 +33,8 @@ def test_backups_appear_on_the_pages_status_and_changes(visit, server, scratch):
     server.run("backup", scratch / "nightly", "--keep", "2")
     server.call("POST", "/v1/cluster/backups", {"destination": "nas:/<b>x", "reason": "No space left"})
     with visit.page(server.admin_token, "#/cluster") as page:
+        press(page, "all backups")
+        expect(page.locator("#last-backup")).to_contain_text("a backup failed")
         failed, good = (page.locator("#backups li").nth(place) for place in (0, 1))
         expect(failed).to_contain_text("nas:/<b>x")
         expect(good).to_contain_text(", verified.")

@@ -5,6 +5,7 @@ from playwright.sync_api import expect
 from support import receivers
 from support.console_accessibility import accessible
 from support.console_browser import open_section
+from support.console_visit import open_details
 from support.harness import until
 from support.ports import allocate
 from support.wire import event
@@ -38,7 +39,8 @@ class TestSink:
     def test_a_sink_is_tried_and_one_whose_secret_is_refused_leaves_a_notification(
         self, page, console, receiver
     ):
-        row = page.get_by_role("row").filter(has_text="siem")
+        open_details(page, "All readers")
+        row = page.get_by_role("row").filter(has_text="siem").last
         row.get_by_role("button", name="Test").click()
         expect(page.locator("body")).to_contain_text("siem accepted a test event")
         receiver.answer = lambda _: 401
@@ -46,7 +48,7 @@ class TestSink:
         expect(page.locator("body")).to_contain_text("HTTP 401")
         console.append(event("for-the-sink"))
         until(lambda: "paused" in console.cluster.run("sink", "list").stdout, 60, "the sink is paused")
-        page.reload()
+        expect(page.locator("#readers")).to_contain_text("siem sink, paused")
         expect(row).to_contain_text("paused: HTTP 401")
         console.take(page, "sink-paused")
         accessible(page, "a sink")
@@ -62,6 +64,7 @@ class TestSink:
         receiver.answer = lambda _: 200
         page.get_by_role("link", name="Cluster", exact=True).click()
         page.set_viewport_size({"width": 390, "height": 800})
+        open_details(page, "All readers")
         page.get_by_role("button", name="Resume").click()
         until(lambda: "for-the-sink" in receiver.taken, 60, "the receiver gets what it missed")
         console.take(page, "sink-telephone")
@@ -70,3 +73,10 @@ class TestSink:
         page.get_by_role("button", name="Pause").click()
         page.get_by_role("dialog").get_by_role("button", name="Pause").click()
         expect(page.get_by_role("button", name="Resume")).to_be_visible()
+
+    def test_a_replay_gives_a_sink_its_events_again(self, page, receiver):
+        receiver.taken.clear()
+        page.get_by_role("button", name="Replay from …").click()
+        page.get_by_role("radio", name="The beginning").check()
+        page.get_by_role("button", name="Replay", exact=True).click()
+        until(lambda: "run-0" in receiver.taken, 60, "the receiver gets the first event")

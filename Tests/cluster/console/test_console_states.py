@@ -198,7 +198,7 @@ class TestClusterPage:
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
         page.goto(f"{console.url}#/cluster")
         shown = "It is <b>new</b>. See this. On fms-1, run daybook x."
-        expect(page.locator(".tasks li")).to_have_text([shown, "A limit is near."])
+        expect(page.locator("#status .tasks li")).to_have_text([shown, "A limit is near."])
         expect(page.locator("#health")).to_have_text("2 warnings: It is <b>new</b>.")
         expect(page.locator("main")).not_to_contain_text(cluster["cluster_id"])
         console.take(page, "cluster-finding")
@@ -212,7 +212,7 @@ class TestClusterPage:
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
         page.goto("about:blank")
         page.goto(f"{console.url}#/cluster")
-        expect(page.locator(".tasks")).to_contain_text("its problems here. Run daybook doctor")
+        expect(page.locator("#status .tasks")).to_contain_text("its problems here. Run daybook doctor")
         expect(page.locator("#health")).to_contain_text("older release")
 
     def test_durations_are_written_as_the_server_writes_them(self, page, console):
@@ -221,60 +221,27 @@ class TestClusterPage:
         script = "async (all) => all.map((await import(document.querySelector('link[href$=\"/time.js\"]').href)).duration)"
         assert page.evaluate(script, [int(row[0]) / 1e6 for row in rows]) == [row[1] for row in rows]
 
-    def test_with_full_disks_the_page_says_that_no_events_are_taken(self, page, console):
-        headers = {"Authorization": f"Bearer {console.cluster.token}"}
-        cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
+    def test_an_older_gateway_without_a_summary_states_no_position(self, page, console):
+        cluster = console.cluster.status()
         cluster["disks_full"] = True
-        for node in cluster["nodes"]:
-            node.update(disk_low=True, disk_free_bytes=100_000_000)
+        for part in (cluster, *cluster["nodes"]):
+            del part["summary"]
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
         page.goto("about:blank")
         page.goto(f"{console.url}#/cluster")
-        expect(page.get_by_role("heading", level=1)).to_contain_text("The disks are full.")
-        expect(page.locator("#health")).to_contain_text("No events are recorded")
-        console.take(page, "cluster-full")
+        expect(page.get_by_role("heading", level=1)).to_have_text("Not accepting events")
+        expect(page.locator("#health")).to_have_text("Not accepting events")
+        expect(page.locator("#hosts .position")).to_have_text(["Position unknown"] * 3)
 
-    def test_cut_links_are_named_and_what_another_loss_would_mean(self, page, console):
-        page.goto(f"{console.url}#/cluster")
-        expect(page.locator(".lead")).to_contain_text("If any one fails, events are still recorded.")
-        headers = {"Authorization": f"Bearer {console.cluster.token}"}
-        cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
+    def test_cut_links_are_named(self, page, console):
+        cluster = console.cluster.status()
+        cluster["nodes"][0].update(hears=[2], does_not_hear=[3])
+        cluster["nodes"][1].update(hears=[], does_not_hear=[])
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
-        first, second, third = cluster["nodes"]
-
-        def shows(name, heading):
-            page.goto("about:blank")
-            page.goto(f"{console.url}#/cluster")
-            expect(page.get_by_role("heading", level=1)).to_have_text(heading)
-            console.take(page, name)
-
-        for state, words in (("failing", "clients may be unable"), ("unchecked", "is unchecked: a proxy")):
-            cluster.update(serve=True, clients={"state": state, "unchecked": "a proxy"})
-            page.reload()
-            expect(page.locator(".lead")).to_contain_text(words)
-
-        cluster["findings"] = [{"finding": "link-down", "node": 2, "problem": "A link is down."}]
-        cluster.update(leader=1, serves=True, survives_node_loss=False, critical_nodes=[1])
-        first.update(role="leader", answers_leader=True, hears=[2, 3], does_not_hear=[])
-        second.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[3])
-        third.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[2])
-        shows("cluster-link", "Events are recorded, but something needs attention.")
-        expect(page.locator(".lead")).to_have_text("If node 1 fails, no events are recorded.")
-
-        cluster.update(critical_nodes=[1, 2])
-        first.update(hears=[2], does_not_hear=[3])
-        third.update(answers_leader=False, hears=[], does_not_hear=[1, 2], lag_entries=301)
-        shows("cluster-cut-off", "Events are recorded, but something needs attention.")
-
-        cluster.update(
-            leader=None, serves=False, unreached_leader=1, survives_node_loss=None, critical_nodes=[]
-        )
-        for node in cluster["nodes"]:
-            node.update(hears=[peer for peer in (1, 2, 3) if peer != node["id"]], does_not_hear=[])
-            for member in ("answers_leader", "lag_entries"):
-                node.pop(member, None)
-        first.update(reachable=False, role="down", hears=[])
-        shows("cluster-unreached", "This server cannot reach node 1, which leads the cluster.")
+        page.goto("about:blank")
+        page.goto(f"{console.url}#/cluster")
+        links = ["Receives from node 2. Receives nothing from node 3.", "Unknown for nodes 1 and 3."]
+        expect(page.locator("#connections tbody tr")).to_contain_text(links)
 
 
 def test_a_lost_signing_key_is_shown_on_the_cluster_page(start_cluster, browser, pytestconfig):

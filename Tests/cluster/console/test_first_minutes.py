@@ -10,13 +10,14 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import expect
-from support.console_visit import row_with
 from support.demo import running_demo
 from support.guides import guide
 from support.harness import BINARY, ROOT, until
 from support.ports import allocate
 from support.terminal import Terminal
 from support.wire import JSON_TYPE, ask, event
+
+HEALTHY = "Accepting events, with no known problem"
 
 
 @contextlib.contextmanager
@@ -40,7 +41,7 @@ def posting(demo):
 
 
 def drawn_segments(page):
-    return page.locator("#log tbody tr").evaluate_all("rows => rows.map(row => [...row.cells].map(cell => cell.textContent))")
+    return page.locator("#segments tbody tr").evaluate_all("rows => rows.map(row => [...row.cells].map(cell => cell.textContent))")
 
 
 class TestDemo:
@@ -85,8 +86,9 @@ class TestDemo:
         assert {row["revision"] for row in rows if "updated_in" in row} == {3}
 
     def test_the_tab_has_the_figures_of_the_commands(self, run, page, browsing):
-        expect(page.get_by_role("heading", level=1)).to_have_text("Daybook is working normally.")
-        expect(page.locator(".lanes li")).to_have_count(5)
+        expect(page.get_by_role("heading", level=1)).to_have_text(HEALTHY)
+        expect(page.locator(".lanes li")).to_have_count(3)
+        run("daybook doctor", "All is well")
         browsing.take(page, "demo-cluster", full_page=True)
         (reader,) = json.loads(run("daybook subscription list --json"))["subscriptions"]
         assert reader["behind"] > 1000
@@ -96,7 +98,7 @@ class TestDemo:
             return f"{behind:,} behind" in page.locator(".lanes .reader").inner_text()
 
         until(shows_lag, 60, "the picture has the command's lag", 0.5)
-        expect(row_with(page, reader["name"])).to_contain_text(str(reader["next_sequence"]))
+        expect(page.locator("#reader-details")).to_contain_text(str(reader["next_sequence"]))
         self.compare_segments(run, page)
 
     @staticmethod
@@ -126,13 +128,13 @@ class TestDemo:
     def test_the_leader_is_killed_and_no_acknowledged_event_is_lost(self, run, demo, page):
         leader = re.search(r"node (\d) leads", run(guide("names the node that leads", "README.md")))[1]
         card = page.locator("#hosts .card").filter(has=page.get_by_role("heading", name=f"Node {leader}"))
-        expect(card).to_contain_text("leads")
+        expect(card).to_contain_text("Leader")
         with posting(demo) as acknowledged:
             until(lambda: len(acknowledged) > 10, 60, "posts before the failure")
             demo.type(leader)
-            expect(card).to_contain_text("does not answer")
-            expect(page.locator("#hosts .card small", has_text="leads")).to_have_count(1)
-            expect(page.locator(".lanes")).to_contain_text("does not answer")
+            expect(card).to_contain_text(re.compile("Down.*Position unknown"))
+            expect(page.locator("#hosts .card small", has_text="Leader")).to_have_count(1)
+            expect(page.locator(".lanes")).to_contain_text(f"Node {leader}Position unknown")
             expect(page.locator("[data-finding=node-silent]")).to_contain_text("type its number")
             expect(page.locator("[data-finding=node-silent]")).not_to_contain_text("systemctl")
             count = len(acknowledged)
@@ -140,7 +142,7 @@ class TestDemo:
         replayed = {json.loads(line)["unique_id"] for line in run("daybook replay --from 0").splitlines()}
         assert replayed >= set(acknowledged)
         demo.type(leader)
-        expect(page.get_by_role("heading", level=1)).to_have_text("Daybook is working normally.")
+        expect(page.get_by_role("heading", level=1)).to_have_text(HEALTHY)
 
     def test_last_tuesday_has_events_and_a_compaction_frees_space(self, run, page, browsing):
         before = drawn_segments(page)
@@ -153,3 +155,6 @@ class TestDemo:
         assert {row[4] for row in before} == {"0"} and drawn_segments(page)[0][4] == "1"
         assert drawn_segments(page)[0][2] != before[0][2], "the first segment's size"
         browsing.take(page, "demo-compacted", full_page=True)
+        assert "warning" not in output
+        expect(page.get_by_role("heading", level=1)).to_have_text(HEALTHY)
+        run("daybook doctor", "All is well")

@@ -89,5 +89,10 @@ def press(within: Page | Locator, name: str) -> None:
     within.get_by_role("button", name=name, exact=True).click()
 
 
-def row_with(page: Page, text: str) -> Locator:
+def open_details(page: Page, title: str) -> None:
+    """Opens a part at the end of the Cluster tab."""
+    page.locator(".more summary", has_text=title).click()
+
+
+def row_with(page: Page | Locator, text: str) -> Locator:
     return page.get_by_role("row").filter(has_text=text)
