@@ -11,7 +11,7 @@ struct ClusterSummaryTests {
         var view = ClusterView()
         (view.leader, view.serves, view.survivesNodeLoss) = (1, true, true)
         (view.commit, view.nextSequence) = (100, 80)
-        view.nodes = (1...3).map { id in
+        view.nodes = (UInt64(1)...3).map { id in
             var node = NodeView()
             (node.id, node.isReachable, node.membership) = (id, true, "voter")
             (node.lastIndex, node.applied, node.nextSequence) = (100, 100, 80)
