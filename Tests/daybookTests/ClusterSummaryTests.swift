@@ -15,7 +15,7 @@ struct ClusterSummaryTests {
             var node = NodeView()
             (node.id, node.isReachable, node.membership) = (id, true, "voter")
             (node.lastIndex, node.applied, node.nextSequence) = (100, 100, 80)
-            (node.lagEntries, node.answersLeader) = (0, true)
+            (node.lagEntries, node.answersLeader, node.commit) = (0, true, 100)
             return node
         }
         return view
@@ -92,6 +92,8 @@ struct ClusterSummaryTests {
     @Test func `a position counts only if the serving leader has confirmed it`() {
         let cases: [(String, UInt64?, (inout ClusterView) -> Void)] = [
             ("Has all events", 80, { _ in }),
+            // A follower has reported a later commit than the leader.
+            ("Has all events", 80, { $0.commit = 101 }),
             ("Has missed no event", 80, { Self.stop(2, in: &$0) }),
             ("Position unknown", nil, { $0.nodes[2].lagEntries = 100 }),
             ("Position unknown", nil, { $0.serves = false }),
@@ -121,6 +123,10 @@ struct ClusterSummaryTests {
             $0.compaction?.run?.state = "under-way"
         }
         let lines = StatusCommand.describe(view).text.split(separator: "\n")
-        #expect(lines.count { $0.hasPrefix("compaction unknown") } == 1)
+        #expect(
+            lines.count { $0.hasPrefix("compaction") && $0.hasSuffix("no leader confirms it") } == 1
+        )
+        let brief = StatusCommand.describe(view, form: .brief).text.split(separator: "\n")
+        #expect(!brief.contains { $0.hasPrefix("compaction") })
     }
 }

@@ -198,7 +198,8 @@ struct DoctorTests {
 
     @Test func `advice for one process names its service, and no node's address`() throws {
         let found: [Finding] = try findings(
-            second: #""lag_entries":5000,"#, root: #""one_process":true,"#)
+            second: #""lag_entries":5000,"#, others: #""last_index":6000,"#,
+            root: #""one_process":true,"#)
         #expect(found.map(\.command) == ["journalctl -u daybook-serve -n 50"])
         #expect(found.map(\.problem) == ["Node 2 lacks the last 5000 entries of the log."])
     }

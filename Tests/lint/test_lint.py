@@ -1,7 +1,7 @@
 """Formatters, linters and type checkers, and the manual against the code."""
 
-import os
 import graphlib
+import os
 import re
 from pathlib import Path
 

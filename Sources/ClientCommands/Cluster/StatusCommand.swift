@@ -76,7 +76,8 @@ package enum StatusCommand {
         guard form != .brief else {
             let sections: [String] = [
                 headline, findings(examination),
-                StatusSummary.facts(view) + BackupLines.text(view) + compaction(view)
+                StatusSummary.facts(view) + BackupLines.text(view)
+                    + (view.serves ? compaction(view) : "")
                     + StatusSummary.unsentMessages(view) + StatusSummary.alerting(view),
                 StatusSummary.nodes(view), "`daybook status --verbose` shows all details.\n",
             ]
@@ -151,24 +152,23 @@ package enum StatusCommand {
     private static func compaction(_ view: ClusterView) -> String {
         guard let log = view.compaction else { return "" }
         var parts: [String] = []
-        if let run = log.run, run.state == "under-way", !view.serves {
-            parts.append("compaction unknown (policy \(run.policy)): no leader reports its state")
-        } else if let run = log.run {
+        if let run = log.run {
             parts.append(
                 "compaction \(run.state) (policy \(run.policy)): \(run.doneSegments) of "
                     + Counted.text(run.segments, "segment"))
         }
         if log.pendingErasures > 0 {
             parts.append(
-                Counted.text(log.pendingErasures, "erasure is", "erasures are") + " under way"
-                    + (view.serves ? "" : ", as far as is known without a leader"))
+                Counted.text(log.pendingErasures, "erasure is", "erasures are") + " under way")
         }
         if !parts.isEmpty, let damage = CompactionObstacles(status: view).damageWarning {
             parts.append(damage)
         }
         if log.holds > 0 { parts.append(Counted.text(log.holds, "legal hold")) }
         if log.caseHolds > 0 { parts.append(Counted.text(log.caseHolds, "case hold")) }
-        return parts.isEmpty ? "" : Printable.text(parts.joined(separator: "; ")) + "\n"
+        guard !parts.isEmpty else { return "" }
+        if !view.serves { parts.append("this may be out of date, because no leader confirms it") }
+        return Printable.text(parts.joined(separator: "; ")) + "\n"
     }
 
     /// Events that a tree may lack unsaid: some seconds' worth.

@@ -20,26 +20,18 @@ enum StatusSummary {
         guard view.nodes.count > 1 else { return "" }
         var table = Table([
             ("NODE", .right), ("ADDRESS", .left), ("STATE", .left), ("POSITION", .left),
-            ("FREE", .right), ("ENOUGH FOR", .left),
+            ("FREE", .left),
         ])
         var notes = ""
         for node in view.nodes {
-            let (summary, disk) = (NodeSummary(node, in: view), node.storage)
+            let summary = NodeSummary(node, in: view)
             table.append([
                 "\(node.id)", node.address, summary.state, summary.position,
-                disk.totalBytes > 0 ? ByteText.text(Int(clamping: disk.freeBytes)) : "-",
-                period(disk) ?? "-",
+                summary.space ?? "-",
             ])
             if let note = summary.note { notes += "Node \(node.id): \(note)\n" }
         }
         return table.text() + notes
-    }
-
-    /// How long the disk's free space lasts.
-    private static func period(_ disk: StorageView) -> String? {
-        disk.daysLeft.map {
-            $0 < StatusCommand.forecastDays ? "about \(Counted.text($0, "day"))" : "decades"
-        }
     }
 
     /// One line on the alerts and mail that wait; none if there are none.
@@ -79,11 +71,8 @@ enum StatusSummary {
                 "old events: "
                     + (isScheduled ? "see `daybook retention show`" : "not deleted automatically"))
         }
-        if view.nodes.count == 1, let disk = view.nodes.first?.storage, disk.totalBytes > 0 {
-            let bytes = Int(clamping: disk.freeBytes)
-            lines.append(
-                "free disk space: \(ByteText.text(bytes))"
-                    + (period(disk).map { ", enough for \($0)" } ?? ""))
+        if view.nodes.count == 1, let space = NodeSummary(view.nodes[0], in: view).space {
+            lines.append("free disk space: \(space)")
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
     }

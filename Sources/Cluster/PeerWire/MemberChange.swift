@@ -75,7 +75,7 @@ package struct MemberReport: Equatable, Sendable {
     package let index: LogIndex
     /// Where the leader's log ends.
     package let lastIndex: LogIndex
-    package let members: [NodeStatus.Member]
+    package var members: [NodeStatus.Member]
 
     package init(index: LogIndex, lastIndex: LogIndex, members: [NodeStatus.Member]) {
         self.index = index

@@ -30,7 +30,11 @@ package struct ClusterClient {
         var isRefusing = false
         var scans = ScanTurns()
         /// When a part of a frame last arrived from it.
-        package internal(set) var receivedAt: Instant?
+        var receivedAt: Instant?
+        /// When its last status arrived.
+        package internal(set) var heardAt: Instant?
+        /// The disk that it named when the link opened.
+        var disk: Identifier = .unknown
     }
 
     struct PendingCommand {
@@ -200,10 +204,12 @@ package struct ClusterClient {
     // MARK: Nodes
 
     package mutating func opened(
-        _ id: NodeID, speaking versions: ClosedRange<UInt16> = PeerVersion.spoken
+        _ id: NodeID, speaking versions: ClosedRange<UInt16> = PeerVersion.spoken,
+        disk: Identifier = .unknown
     ) {
         update(id) {
             $0.isOpen = true
+            $0.disk = disk
             $0.versions = versions
             $0.isRefusing = false
         }
@@ -232,10 +238,25 @@ package struct ClusterClient {
         nodes.sort { $0.id < $1.id }
     }
 
-    package mutating func heard(_ status: NodeStatus) {
+    /// A leader's members, without the position of one that runs on another disk than the leader knows.
+    func checkingDisks(of members: [NodeStatus.Member]) -> [NodeStatus.Member] {
+        members.map { member in
+            let disk = nodes.first { $0.id == member.id && $0.isOpen }?.disk ?? .unknown
+            guard !member.isReachable, member.incarnation != .unknown, disk != .unknown,
+                disk != member.incarnation
+            else { return member }
+            var replaced = member
+            (replaced.durable, replaced.isDistrusted) = (.zero, true)
+            return replaced
+        }
+    }
+
+    package mutating func heard(_ status: NodeStatus, at now: Instant? = nil) {
+        var status = status
+        if status.serves { status.members = checkingDisks(of: status.members) }
         erasedThrough = max(erasedThrough, status.erasureBound)
         update(status.node) {
-            $0.status = status
+            ($0.status, $0.heardAt) = (status, now)
             $0.isRefusing = false
         }
         guard let leader else { return }

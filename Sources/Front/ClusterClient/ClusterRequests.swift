@@ -43,9 +43,14 @@ extension ClusterClient {
             return
         case .leads, .estimate, .holds, .retention, .sealed, .members, .rules, .refused,
             .caseHolds, .coverage, .heldEvents:
+            var outcome = reply.outcome
+            if case .members(var report) = outcome {
+                report.members = checkingDisks(of: report.members)
+                outcome = .members(report)
+            }
             let request = requests.remove(at: place)
             deliveries.append(
-                .cluster(request.exchange, reply.outcome, wasSo: !request.mayBeBegun))
+                .cluster(request.exchange, outcome, wasSo: !request.mayBeBegun))
         }
     }
 

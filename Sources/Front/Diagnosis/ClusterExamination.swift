@@ -306,7 +306,7 @@ package struct ClusterExamination {
                         : "\(title(node)) lacks the last \(node.lag) entries of the log.",
                     meaning:
                         "Until it catches up, new events are stored only on the other nodes. If "
-                        + "the number does not fall, its disk or network is slow.",
+                        + "this lasts, its disk or network is slow.",
                     host: host(node), step: installation.journal(.node)))
         }
     }

@@ -114,7 +114,8 @@ package struct Installation: StatusObject {
         Step(
             command: command,
             caveat: isPackaged
-                ? "" : " If you started Daybook by hand, \(byHand) instead of running this command."
+                ? ""
+                : " If you started Daybook by hand, \(byHand), and leave out the command that follows."
         )
     }
 }

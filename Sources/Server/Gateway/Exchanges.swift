@@ -1,5 +1,6 @@
 import ClusterClient
 import Crypto
+import Diagnosis
 import Gateway
 import HTTPWire
 import Ledger
@@ -161,12 +162,15 @@ extension GatewayServer {
         let (reached, count) = (
             cluster.nodes.count { $0.isOpen && $0.status != nil }, cluster.nodes.count
         )
+        let silent = cluster.nodes.filter { $0.status == nil }.map { UInt64($0.id.value) }
         let advice: String =
             links.hasReachedNoNode
             ? "No node answers this gateway. If its nodes were replaced or moved, start it with "
                 + "--nodes ID=HOST:PORT of a current member."
             : "This gateway reaches \(reached) of \(count) nodes, "
-                + (2 * reached > count ? "which have no leader yet." : "and a majority has to run.")
+                + (2 * reached > count
+                    ? "which have no leader yet."
+                    : "and a majority has to run. Check \(LinkText.nodes(silent)), and start what is down.")
                 + (standing == nil ? "" : " `daybook doctor` says more, as root on this host.")
         let refusal = Refusal(.notReady, "No node that takes events has been heard yet. " + advice)
         refuse(refusal, on: surface, connection, now: now)

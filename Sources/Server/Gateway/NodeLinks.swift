@@ -155,7 +155,7 @@ final class NodeLinks {
             link.opened(connection)
             if link.isInProcess { loop.standing?.disk = welcome.incarnation }
             noNodeWarningAt = nil
-            loop.cluster.opened(link.peer, speaking: welcome.versions)
+            loop.cluster.opened(link.peer, speaking: welcome.versions, disk: welcome.incarnation)
             loop.log.write(.info, "linked", [("node", "\(link.peer)")])
         case .refusal:
             note(HandshakeRefusal(payload, bytes.span).reason, link)
@@ -163,7 +163,7 @@ final class NodeLinks {
         case .status:
             let status = withNewestMembers(try NodeStatus(payload, bytes.span))
             let leader = loop.cluster.leader
-            loop.cluster.heard(status)
+            loop.cluster.heard(status, at: now)
             note(status, now: now)
             if loop.cluster.leader != leader {
                 loop.core.sessionUses.reportAgain()

@@ -134,7 +134,9 @@ package enum NodeDirectory {
     static func failure(_ failure: RecoveryFailure, in path: String) -> NodeFailure {
         switch failure {
         case .notInitialized where !hasSegments(path):
-            NodeFailure("\(path) is not initialized: run `daybook init node`")
+            NodeFailure(
+                "\(path) is not initialized: run `daybook init node`. If it replaces a member's lost disk, "
+                    + "remove that member first, and add --join")
         case .notInitialized:
             NodeFailure("\(path)/\(FileName.identity) is missing. Nothing was changed")
         case .corrupt(let file, let offset, let defect):

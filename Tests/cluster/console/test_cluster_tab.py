@@ -6,6 +6,7 @@ from collections import Counter
 import pytest
 from playwright.sync_api import expect
 from support.console_visit import DESKTOP, Visit, press, row_with
+from support.harness import until
 from support.outages import paused
 from support.wire import event
 
@@ -22,6 +23,8 @@ def await_refreshes(page, count):
 
 
 class TestThreeNodes:
+    """The tests share one open tab, and each goes on from the one before."""
+
     @pytest.fixture(scope="class")
     @staticmethod
     def visit(browsing, cluster):
@@ -34,6 +37,9 @@ class TestThreeNodes:
         cluster.call("POST", "/v1/subscriptions", {"name": "warehouse"})
         cluster.append([event(f"late-{number}") for number in range(30)], cluster.token)
         cluster.call("POST", "/v1/subscriptions", {"name": "billing"}, token=cluster.token)
+        cluster.until_equal()
+        cluster.until_settled()
+        until(lambda: len({row["archived_through"] for row in cluster.running_rows()}) == 1, 60, "the archives are equal")
         return Visit(browsing, cluster)
 
     @pytest.fixture(scope="class")
@@ -115,7 +121,7 @@ class TestThreeNodes:
             assert "no-compaction" in stopping.value.text()
             status["serves"] = False
             expect(page.locator("#compaction")).to_contain_text("unknown without a leader")
-            expect(page.locator("main")).not_to_contain_text(re.compile(r"segments done|has done|\d behind"))
+            expect(page.locator("main")).not_to_contain_text(re.compile(r"segments done|has done|revisions behind"))
 
     def test_fifteen_nodes_stay_readable(self, visit, cluster):
         status = cluster.status()

@@ -41,7 +41,7 @@ def test_the_picture_is_readable(visit, count, bars, caption):
         picture = page.get_by_role("img", name=caption)
         expect(picture.locator(".segment:not(.open)")).to_have_count(bars)
         expect(page.locator("#segments tbody tr")).to_have_count(bars)
-        expect(page.locator(".lanes .reader")).to_have_text(f"<b>slow</b>{reader['behind']:,} behind")
+        expect(page.locator(".lanes .reader")).to_have_text(f"<b>slow</b>{reader['behind']:,} revisions behind")
         visit.look_twice(page, f"log-{count}")
         resize(page, PHONE)
         assert min(picture.locator(".segment:not(.open)").evaluate_all("bars => bars.map(bar => bar.offsetWidth)"), default=3) >= 3

@@ -76,7 +76,8 @@ class TestSink:
 
     def test_a_replay_gives_a_sink_its_events_again(self, page, receiver):
         receiver.taken.clear()
-        page.get_by_role("button", name="Replay from …").click()
+        page.get_by_role("button", name="Replay from …").first.click()
         page.get_by_role("radio", name="The beginning").check()
+        page.get_by_role("button", name="Preview").click()
         page.get_by_role("button", name="Replay", exact=True).click()
         until(lambda: "run-0" in receiver.taken, 60, "the receiver gets the first event")

@@ -95,7 +95,7 @@ class TestDemo:
 
         def shows_lag():
             behind = json.loads(run("daybook subscription list --json"))["subscriptions"][0]["behind"]
-            return f"{behind:,} behind" in page.locator(".lanes .reader").inner_text()
+            return f"{behind:,} revisions behind" in page.locator(".lanes .reader").inner_text()
 
         until(shows_lag, 60, "the picture has the command's lag", 0.5)
         expect(page.locator("#reader-details")).to_contain_text(str(reader["next_sequence"]))

@@ -2,6 +2,8 @@
 
 import random
 import re
+import shutil
+import time
 from dataclasses import dataclass
 
 import pytest
@@ -9,6 +11,7 @@ from read_segments import Log
 from support.amounts import sample_begin, scaled
 from support.harness import until
 from support.load import Load
+from support.outages import follower
 from support.wire import event
 
 # A killed node may have stored so many entries without having acknowledged them.
@@ -134,3 +137,32 @@ def test_a_stated_position_is_true_of_the_disk(start_cluster, browsing, seed):
             if len(cluster.running_nodes()) >= 2:
                 acknowledged = cluster.append([event(f"last-{number}")], cluster.token)[0]["sequence"] + 1
             check(cluster, page, acknowledged)
+
+
+def test_a_node_on_an_empty_disk_has_no_position_and_is_named_as_replaced(start_cluster):
+    cluster = start_cluster(flags=("--segment-bytes", "65536"))
+    cluster.append([event("first")], cluster.token)
+    cluster.until_equal()
+    node = follower(cluster)
+    cluster.kill(node)
+    shutil.rmtree(cluster.data(node))
+    cluster.init_node(node)
+    cluster.start(node)
+    until(lambda: cluster.view()[node].get("disk_went_back"), 60, "the other disk is noticed")
+    assert [place for place, lags in stated_lags(cluster, True).items() if node in lags] == []
+    status = cluster.status()
+    assert status["findings"][0]["finding"] == "disk-went-back"
+    assert status["critical_nodes"] == sorted(set(cluster.founders) - {node})
+
+
+def test_nodes_that_fail_together_were_last_heard_together(start_cluster):
+    cluster = start_cluster()
+    until(lambda: min(row.get("uptime_ms", 0) for row in cluster.running_rows()) > 6000, 60, "the nodes have run for a while")
+    cluster.append([event("last")], cluster.token)
+    before = time.monotonic()
+    cluster.until_equal()
+    for node in cluster.founders:
+        cluster.kill(node)
+    until(lambda: not any(row["reachable"] for row in cluster.view().values()), 60, "the gateway misses all nodes")
+    silences = [row["silent_ms"] for row in cluster.view().values()]
+    assert max(silences) <= 1000 * (time.monotonic() - before) + 3000

@@ -233,6 +233,23 @@ class Walk:
             probe.open("#/notifications");""")
         tab.see_dialog("This page is out of date")
 
+    def test_a_running_compaction_can_be_stopped(self, tab):
+        """A real run ends too soon, so the page gets a status in which it goes on."""
+        tab.open("cluster")
+        tab.run("""const real = window.fetch;
+            window.restoreFetch = () => { window.fetch = real; };
+            window.fetch = async (address, options) => {
+              const response = await real(address, options);
+              if (!address.endsWith("/v1/cluster")) return response;
+              const status = await response.json();
+              status.compaction.run.state = "under-way";
+              return new Response(JSON.stringify(status));
+            };""")
+        until(lambda: tab.run("return document.getElementById('compaction-progress') !== null"), 60, "the run is shown")
+        tab.press("Stop …")
+        tab.see_dialog(tab.dialog_title())
+        tab.run("window.restoreFetch()")
+
     def test_every_call_of_a_dialog_was_reached(self, tab):
         """If this fails for a new dialog, give the site what its button needs, or add a step that opens it."""
         missed = [

@@ -1,7 +1,7 @@
 // The Cluster tab's compactions: the last runs, the way to the next, and the disk space in use.
 
 import { ask } from "./api.js";
-import { compactOnce, lastCompactionText } from "./compaction.js";
+import { compactOnce, lastCompactionText, runResult } from "./compaction.js";
 import { make, plural, say } from "./dom.js";
 import { errorText, notes, sectionHead } from "./forms.js";
 import { agreed, table } from "./lists.js";
@@ -13,6 +13,7 @@ import { size, spaceTable } from "./space.js";
 /** @typedef {import("./api.js").Row} Row */
 
 const RUN_LIMIT = 3;
+const RETRY_MILLISECONDS = 30000;
 /** @type {Record<string, string>} */
 const RESULTS = { completed: "", "under-way": "running", cancelled: "stopped" };
 
@@ -41,7 +42,7 @@ export function compactionSection(signal) {
   const content = make("div");
   const element = make("section", { id: "compaction", class: "card" },
     sectionHead("Compactions", may("compactions/create") && make("button", { onclick: () => compactOnce(signal) }, "Compact …")), content);
-  /** @type {{ key?: string, runs: Row[], error?: string }} */
+  /** @type {{ key?: string, runs: Row[], error?: string, retryAt?: number }} */
   let listed = { runs: [] };
   const keyOf = (/** @type {Row | undefined} */ run) => `${run?.id} ${run?.state === "under-way"}`;
 
@@ -51,22 +52,23 @@ export function compactionSection(signal) {
    */
   async function read({ compaction }) {
     const key = keyOf(compaction?.run);
-    if (!may("compactions/index") || !compaction?.run || key === listed.key) return;
+    if (!may("compactions/index") || !compaction?.run || key === listed.key && Date.now() < (listed.retryAt ?? Infinity)) return;
     listed = await ask(`/v1/compactions?limit=${RUN_LIMIT}`, { signal }).then(({ runs }) => ({ key, runs }),
-      (error) => ({ runs: [], error: `Earlier compactions could not be read. ${errorText(error)}` }));
+      (error) => ({ key, runs: [], retryAt: Date.now() + RETRY_MILLISECONDS, error: `Earlier compactions could not be read. ${errorText(error)}` }));
   }
 
   /** @param {Row} cluster */
-  function draw({ serves, compaction }) {
+  function draw({ serves, compaction, nodes }) {
     if (!serves) return updateChildren(content, notes(["Their state is unknown without a leader."], "plain soft"));
     const { run, pending_erasures: erasures } = compaction ?? {};
     // The status has the newest run's present figures, and the list has its whole policy.
     const [same] = listed.runs.filter((row) => row.started_at === run?.started_at);
-    const runs = run ? [{ ...same, ...run, policy: same?.policy ?? run.policy, result: run.state }, ...listed.runs.filter((row) => row !== same)] : [];
+    const { count, freed, causes = [] } = run ? runResult(run, nodes) : /** @type {Row} */ ({});
+    const runs = run ? [{ ...same, ...run, revisions_removed: count, bytes_freed: typeof count === "number" ? freed : null, policy: same?.policy ?? run.policy, result: run.state }, ...listed.runs.filter((row) => row !== same)] : [];
     return updateChildren(content, table(["When", "Kept", "Removed", "Freed"], runs.slice(0, RUN_LIMIT).map(cells), "There has been no compaction yet."),
       run?.state === "under-way" && make("p", { id: "compaction-progress" }, `${run.done_segments} of ${plural(run.segments, "segment")} done. `,
         may("compactions/create") && make("button", { "data-key": "stop", onclick: stop }, "Stop …")),
-      notes([erasures > 0 && `${plural(erasures, "erasure")} still to be deleted from disk.`, listed.error], "plain soft"));
+      notes([...causes, erasures > 0 && `${plural(erasures, "erasure")} still to be deleted from disk.`, listed.error], "plain soft"));
   }
   return { element, read, draw };
 }

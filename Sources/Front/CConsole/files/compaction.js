@@ -135,7 +135,7 @@ function followRun(id, report, signal) {
  * The figures are those of the node that has seen most of the run. A node forgets them when it restarts.
  * @param {Row} run @param {Row[]} nodes
  */
-function runResult(run, nodes) {
+export function runResult(run, nodes) {
   const took = nodes.filter((node) => node.compaction?.run === run.id);
   const [figures] = took.map((node) => node.compaction).filter(({ bytes_before: bytes }) => bytes > 0).sort((a, b) => b.bytes_before - a.bytes_before);
   const clocks = took.filter((node) => node.compaction.clock_ahead_ms !== undefined).map(({ id, compaction: { clock_ahead_ms: ahead } }) => (
@@ -147,7 +147,7 @@ function runResult(run, nodes) {
   const count = run.revisions_removed ?? (figures && expired + figures.events_compacted);
   const removed = typeof count === "number" ? `: ${plural(count, "revision")} removed${effectText(effect, freed, expired, false)}`
     : ". It is not known how much it removed. Settings > Changes lists the segments that it changed.";
-  return { text: `The compaction of ${whole(run.started_at)}, which ${PURPOSES[run.policy] ?? "deletes old events"}, ${ending}${removed}`,
+  return { count, freed, text: `The compaction of ${whole(run.started_at)}, which ${PURPOSES[run.policy] ?? "deletes old events"}, ${ending}${removed}`,
     causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
 }
 

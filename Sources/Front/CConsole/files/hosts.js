@@ -1,43 +1,37 @@
 // The Cluster tab's card for each host, and the table of their connections.
 
-import { make, plural } from "./dom.js";
+import { make } from "./dom.js";
 import { dotStyle } from "./findings.js";
 import { table } from "./lists.js";
 import { size } from "./space.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
-const FAULTY_STATES = ["Down", "Cut off", "Not reached"];
-
 /** @param {number[]} ids */
 export const nodeList = (ids) => `node${ids.length > 1 ? "s" : ""} ${ids.join(", ").replace(/, (\d+)$/, " and $1")}`;
 
 /**
  * The node's state in the gateway's words. An older gateway has none.
- * @param {Row} node @returns {{ state: string, position: string, note?: string }}
+ * @param {Row} node @returns {{ state: string, position: string, note?: string, space?: string }}
  */
 export const nodeSummary = (node) => node.summary ?? { state: !node.reachable ? "Not reached" : node.role === "leader" ? "Leader" : "Running", position: "Position unknown" };
 
-/** @param {Row} node */
-function freeSpace({ disk_free_bytes: free = 0, days_left: days }) {
-  return `${size(free)} free${days === undefined ? "" : `, enough for ${days > 90 ? "months" : plural(days, "day")}`}`;
-}
-
-/** @param {Row} node @param {boolean} isSingle @param {Row[]} tasks */
-function card(node, isSingle, tasks) {
-  const { state, position, note } = nodeSummary(node);
-  const isFaulty = FAULTY_STATES.includes(state);
-  const facts = [!isSingle && make("span", null, node.address), node.disk_total_bytes > 0 && make("span", { class: node.disk_low && "bad" }, freeSpace(node))];
+/** @param {Row} node @param {Row} cluster @param {Row[]} tasks */
+function card(node, cluster, tasks) {
+  const { state, position, note, space } = nodeSummary(node);
+  const [isSingle, isLeader] = [cluster.nodes.length === 1, node.id === cluster.leader];
+  const isFaulty = node.reachable ? node.answers_leader === false : !node.invited;
+  const facts = [!isSingle && make("span", null, node.address), space && make("span", { class: node.disk_low && "bad" }, `Free: ${space}`)];
   return make("article", { class: `card ${isFaulty ? "bad" : ""}`, "data-node": node.id },
     make("h2", null, make("i", { class: `dot ${isFaulty ? "bad" : dotStyle(tasks.find((task) => task.node === node.id))}` }), isSingle ? "This host" : `Node ${node.id}`,
-      make("small", { class: `role ${state === "Leader" ? "leader" : ""}` }, isSingle && state === "Leader" ? "Running" : state)),
+      make("small", { class: `role ${isLeader ? "leader" : ""}` }, isSingle && isLeader ? "Running" : state)),
     make("p", null, make("span", { class: "position" }, position), note && `. ${note}`),
     make("small", { class: "facts soft" }, facts));
 }
 
 /** @param {Row} cluster @param {Row[]} tasks @param {boolean} isDemo */
-export function hostCards({ nodes }, tasks, isDemo) {
-  return [make("div", { class: "host-cards" }, nodes.map((/** @type {Row} */ node) => card(node, nodes.length === 1, tasks))),
+export function hostCards(cluster, tasks, isDemo) {
+  return [make("div", { class: "host-cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster, tasks))),
     isDemo && make("small", { class: "soft" }, "To see a node fail, type its number in the demo's terminal. Type it again to restart the node.")];
 }
 

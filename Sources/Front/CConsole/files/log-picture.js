@@ -6,7 +6,7 @@ import { make, plural, sized } from "./dom.js";
 import { errorText } from "./forms.js";
 import { nodeList, nodeSummary } from "./hosts.js";
 import { table } from "./lists.js";
-import { isLagging } from "./readers.js";
+import { isLagging, revisionsBehind } from "./readers.js";
 import { updateChildren } from "./refresh.js";
 import { may } from "./session.js";
 import { size } from "./space.js";
@@ -70,7 +70,7 @@ function tickRow(bars, axis, { retention, serves }) {
 }
 
 /** @param {number} behind */
-const behindText = (behind) => (behind > 0 ? `${behind.toLocaleString("en")} behind` : "Up to date");
+const behindText = (behind) => (behind > 0 ? `${plural(behind, "revision")} behind` : "Up to date");
 
 /**
  * Nodes with the same position share a lane.
@@ -95,7 +95,10 @@ function backupLane(cluster) {
 }
 
 /** @param {Row} reader @returns {Lane} */
-const readerLane = (reader) => ({ name: reader.name, kind: "reader", next: reader.next_sequence, text: behindText(reader.behind), isLagging: isLagging(reader) });
+function readerLane(reader) {
+  const behind = revisionsBehind(reader);
+  return { name: reader.name, kind: "reader", next: behind ? reader.next_sequence : Infinity, text: behindText(behind), isLagging: isLagging(reader) };
+}
 
 /** @param {Lane} lane @param {Axis} axis */
 function laneItem({ name, kind, text, next, isLagging: isLate }, axis) {

@@ -134,7 +134,7 @@ async function watchHealth() {
     showHealth(await ask("/v1/cluster"));
   } catch (error) {
     const isRefused = error instanceof Refusal && error.status >= 400 && error.status < 500;
-    showTrouble("bad", isRefused ? "" : "Daybook does not respond");
+    showTrouble("bad", isRefused ? "" : error instanceof Refusal && error.code === "not-ready" ? "Not accepting events" : "Daybook does not respond");
   }
   clearTimeout(health);
   health = setTimeout(watchWhenSeen, isOut() ? 3000 : 15000);

@@ -7,7 +7,7 @@ import { agreed } from "./lists.js";
 import { previewDialog } from "./preview.js";
 import { may } from "./session.js";
 import { timeField } from "./time-field.js";
-import { zoneName } from "./time.js";
+import { whole, zoneName } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -48,32 +48,37 @@ export function addSubscription() {
   });
 }
 
-/** @param {Row} reader @param {AbortSignal} signal */
-export const replayFrom = (reader, signal) => (isSink(reader) ? replaySink(reader) : replaySubscription(reader, signal));
-
-/** @param {Row} sink */
-function replaySink({ name }) {
-  const effect = "The sink resumes there. Its receiver gets again what it already had from that point on. If that point is ahead of the sink, the events in between are skipped.";
-  return formDialog(`Replay to ${name}`, "Replay", startFields(STARTS), () => effect, async (given) => {
-    const sink = await ask(`/v1/sinks/${name}/resume?${new URLSearchParams({ from: readStart(given) ?? "" })}`, { method: "POST" });
-    say(`${name} resumes at sequence ${sink.next_sequence}${sink.hint ? `. ${sink.hint}` : ""}`);
-  });
+/** @param {Row} reader @param {AbortSignal} pageSignal */
+export function replayFrom(reader, pageSignal) {
+  return previewDialog(`Replay to ${reader.name}`, startFields(STARTS), (given, _, signal) => (
+    isSink(reader) ? previewSink(reader, readStart(given) ?? "") : previewSubscription(reader, readStart(given) ?? "", signal)), pageSignal);
 }
 
-/** @param {Row} subscription @param {AbortSignal} pageSignal */
-function replaySubscription({ name, application }, pageSignal) {
+/**
+ * A sink has no dry run, so its preview has no count.
+ * @param {Row} sink @param {string} from @returns {Promise<import("./preview.js").Preview>}
+ */
+async function previewSink({ name }, from) {
+  const effect = `${name} resumes ${from === "0" ? "at the beginning" : `at ${whole(from)}`}. Its receiver gets again what it already had from that point on. If that point is ahead of the sink, the events in between are skipped.`;
+  return { parts: [make("p", null, effect)], action: { label: "Replay", fields: [], run: async () => {
+    const sink = await ask(`/v1/sinks/${name}/resume?${new URLSearchParams({ from })}`, { method: "POST" });
+    say(`${name} resumes at sequence ${sink.next_sequence}${sink.hint ? `. ${sink.hint}` : ""}`);
+    return null;
+  } } };
+}
+
+/** @param {Row} subscription @param {string} from @param {AbortSignal} signal @returns {Promise<import("./preview.js").Preview>} */
+async function previewSubscription({ name, application }, from, signal) {
   const path = `/v1/subscriptions/${name}/reset${application ? `?${new URLSearchParams({ application })}` : ""}`;
-  return previewDialog(`Replay to ${name}`, startFields(STARTS), async (given, _, signal) => {
-    const plan = await ask(path, { body: { from: readStart(given), dry_run: true }, signal });
-    const [before, after] = [plan.previous_sequence, plan.next_sequence];
-    const remarks = notes([plan.hint, plan.may_lack?.length > 0 && `Other revisions of that period are gone (${plan.may_lack.join(", ")}), and are not counted.`], "warn");
-    if (before === after) return { parts: [make("p", null, `${name} is at sequence ${after} already.`), remarks] };
-    const effect = after < before ? `${plural(plan.read_again, "revision")} would be read again` : `${plural(plan.skipped, "revision")} would be skipped`;
-    return { parts: [make("p", { id: "preview" }, make("b", null, effect), `: ${name} moves from sequence ${before} to ${after}.`), remarks],
-      action: { label: after < before ? "Move it back" : "Skip them", fields: [], run: async () => {
-        await ask(path, { body: { from: `${after}` } });
-        say(`${name} is at sequence ${after}`);
-        return null;
-      } } };
-  }, pageSignal);
+  const plan = await ask(path, { body: { from, dry_run: true }, signal });
+  const [before, after] = [plan.previous_sequence, plan.next_sequence];
+  const remarks = notes([plan.hint, plan.may_lack?.length > 0 && `Other revisions of that period are gone (${plan.may_lack.join(", ")}), and are not counted.`], "warn");
+  if (before === after) return { parts: [make("p", null, `${name} is at sequence ${after} already.`), remarks] };
+  const effect = after < before ? `${plural(plan.read_again, "revision")} would be read again` : `${plural(plan.skipped, "revision")} would be skipped`;
+  return { parts: [make("p", { id: "preview" }, make("b", null, effect), `: ${name} moves from sequence ${before} to ${after}.`), remarks],
+    action: { label: after < before ? "Move it back" : "Skip them", fields: [], run: async () => {
+      await ask(path, { body: { from: `${after}` } });
+      say(`${name} is at sequence ${after}`);
+      return null;
+    } } };
 }

@@ -22,6 +22,15 @@ const LAG_SECONDS = 600;
 /** @param {Row} reader */
 export const isLagging = (reader) => reader.oldest_unread_age_seconds > LAG_SECONDS;
 
+/**
+ * The revisions after a reader's position; 0 if it selects none of them, as with administrative events.
+ * @param {Row} reader @returns {number}
+ */
+export const revisionsBehind = (reader) => (reader.oldest_unread_at === null ? 0 : reader.behind);
+
+/** @param {Row} reader */
+const unreadText = ({ oldest_unread_at: time }) => (time ? moment(time) : time === null ? "nothing unread" : "unknown");
+
 /** @param {Row} reader */
 const kindText = (reader) => (isSink(reader) ? `${reader.kind} sink` : `subscription${reader.application && ` of ${reader.application}`}`);
 
@@ -32,22 +41,25 @@ const kindText = (reader) => (isSink(reader) ? `${reader.kind} sink` : `subscrip
 const button = (reader, text, act) => make("button", { value: text, "data-key": `${kindText(reader)} ${reader.name} ${text.replace("Resume", "Pause")}`, onclick: act }, text);
 
 /** @param {Row} reader @param {AbortSignal} signal */
+const replayButton = (reader, signal) => mayReplay(reader) && button(reader, "Replay from …", () => replayFrom(reader, signal));
+
+/** @param {Row} reader @param {AbortSignal} signal */
 function cardCells(reader, signal) {
-  const { name, state, behind, oldest_unread_at: unreadAt } = reader;
+  const { name, state } = reader;
   return [[make("b", null, name), " ", make("small", { class: "soft" }, isSink(reader) ? "sink" : kindText(reader)), isSink(reader) && state !== "delivering" && make("small", { class: "warn" }, `, ${state}`)],
-    make("span", { class: isLagging(reader) && "warn" }, behind.toLocaleString("en")), unreadAt ? moment(unreadAt) : unreadAt === null ? "nothing unread" : "unknown",
-    mayReplay(reader) && button(reader, "Replay from …", () => replayFrom(reader, signal))];
+    make("span", { class: isLagging(reader) && "warn" }, revisionsBehind(reader).toLocaleString("en")), unreadText(reader), replayButton(reader, signal)];
 }
 
-/** @param {Row} reader */
-function detailCells(reader) {
-  const { name, state, reason, behind, skipped, last_success_at: deliveredAt } = reader;
-  const first = [make("b", null, name), [kindText(reader), isSink(reader) && make("div", { class: "mono soft" }, reader.address)], behind.toLocaleString("en"), make("span", { class: "mono" }, reader.next_sequence)];
-  if (!isSink(reader)) return [...first, reader.read_until ? "being read" : "not being read", ""];
+/** @param {Row} reader @param {AbortSignal} signal */
+function detailCells(reader, signal) {
+  const { name, state, reason, skipped, last_success_at: deliveredAt } = reader;
+  const first = [make("b", null, name), [kindText(reader), isSink(reader) && make("div", { class: "mono soft" }, reader.address)], revisionsBehind(reader).toLocaleString("en"), unreadText(reader),
+    make("span", { class: "mono" }, reader.next_sequence)];
+  if (!isSink(reader)) return [...first, reader.read_until ? "being read" : "not being read", replayButton(reader, signal)];
   const [action, text] = state === "paused" ? /** @type {const} */ (["resume", "Resume"]) : /** @type {const} */ (["pause", "Pause"]);
   return [...first, [make("i", { class: `dot ${state === "delivering" ? "good" : "warn"}` }), state, reason ? `: ${reason}` : "",
     make("div", { class: "soft" }, deliveredAt ? `Last delivery: ${moment(deliveredAt)}.` : "No delivery yet.", skipped > 0 && ` ${skipped.toLocaleString("en")} skipped.`)],
-  make("span", { class: "actions" }, button(reader, "Test", () => controlSink(reader, "test")), button(reader, text, () => controlSink(reader, action)))];
+  make("span", { class: "actions" }, button(reader, "Test", () => controlSink(reader, "test")), button(reader, text, () => controlSink(reader, action)), replayButton(reader, signal))];
 }
 
 /** @param {AbortSignal} signal */
@@ -65,7 +77,7 @@ export function readersSection(signal) {
       gaps.push(`The ${member} could not be read. ${errorText(error)}`);
       return [];
     })));
-    found = { readers: readers.flat().sort((a, b) => b.behind - a.behind), gaps };
+    found = { readers: readers.flat().sort((a, b) => revisionsBehind(b) - revisionsBehind(a)), gaps };
   }
 
   /**
@@ -83,7 +95,7 @@ export function readersSection(signal) {
   }
 
   const details = (/** @type {Row} */ cluster) => lists.length > 0 && [
-    list(cluster).length > 0 && table(["Name", "Kind", "Behind", "Next sequence", "State", ""], list(cluster).map(detailCells), ""),
+    list(cluster).length > 0 && table(["Name", "Kind", "Behind", "Unread since", "Next sequence", "State", ""], list(cluster).map((reader) => detailCells(reader, signal)), ""),
     make("p", { class: "soft" }, "A sink forwards events to another system, such as Splunk: see ", make("code", null, "daybook sink create --help"),
       ". A subscription remembers how far a program has read. “Behind” counts all revisions after a reader's position. A reader with a filter gets only some of them.")];
   return { element, read, list, draw, details };

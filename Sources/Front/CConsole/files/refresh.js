@@ -29,7 +29,7 @@ export function replaceKeepingFocus(parent, ...children) {
 export function updateChildren(parent, ...children) {
   const key = parent.contains(document.activeElement) && document.activeElement?.getAttribute("data-key");
   mergeChildren(parent, make("div", null, ...children));
-  if (key) focusKey(parent, key);
+  if (key && !parent.contains(document.activeElement)) focusKey(parent, key);
 }
 
 /** @param {Node} shown @param {Node} wanted */

@@ -45,7 +45,9 @@ package struct ClusterSummary: StatusObject {
         if !view.nodes.contains(where: \.isReachable) { return "this server reaches no node" }
         if isSingle { return "the server is not ready yet" }
         if let leader = view.leader { return "node \(leader) leads, but is not ready yet" }
-        return downNodes(view) ?? "the nodes have not chosen a leader"
+        let silent = view.nodes.filter { !$0.isReachable && !$0.awaitsJoin }.map(\.id)
+        guard !silent.isEmpty else { return "the nodes have not chosen a leader" }
+        return "\(LinkText.nodes(silent)) \(silent.count == 1 ? "does" : "do") not answer"
     }
 
     private static func downNodes(_ view: ClusterView) -> String? {

@@ -7,9 +7,12 @@ extension ClusterView {
         serves && durableIndex(of: node) > 0 ? node.lagEntries : nil
     }
 
+    /// A follower's report may be newer than the leader's, from which the positions come.
+    private var leaderCommit: UInt64 { node(leader)?.commit ?? commit }
+
     /// Whether the node's disk is known to have every acknowledged event.
     func hasAllEvents(_ node: NodeView) -> Bool {
-        confirmedLag(of: node) != nil && durableIndex(of: node) >= commit
+        confirmedLag(of: node) != nil && durableIndex(of: node) >= leaderCommit
     }
 
     /// The sequence before which the node's disk is known to have all events.
@@ -21,11 +24,9 @@ extension ClusterView {
 
     /// Whether the gateway or other nodes are in contact with the node.
     func isRunning(_ node: NodeView) -> Bool {
-        node.isReachable || node.answersLeader == true || node.id == unreachedLeader
+        node.isReachable || node.answersLeader ?? !listeners(of: node.id).isEmpty
     }
 
-    /// A gateway that reaches no node may itself be cut off, so it calls none down.
-    func isDown(_ node: NodeView) -> Bool {
-        !isRunning(node) && !node.awaitsJoin && nodes.contains(where: \.isReachable)
-    }
+    /// Without a leader, this gateway may be the one that is cut off, so it calls no node down.
+    func isDown(_ node: NodeView) -> Bool { serves && !isRunning(node) && !node.awaitsJoin }
 }

@@ -7,6 +7,8 @@ package struct NodeSummary: StatusObject {
     package var position: String = ""
     /// A sentence that explains an unusual state or an unknown position.
     package var note: String?
+    /// The free space, and how long it lasts.
+    package var space: String?
 
     package init() {}
 
@@ -14,12 +16,23 @@ package struct NodeSummary: StatusObject {
         state = Self.state(node, view)
         position = Self.position(node, view)
         note = Self.note(node, view)
+        space = Self.space(node.storage)
     }
 
     package mutating func code(_ coder: inout some StatusCoder) {
         coder.member("state", &state)
         coder.member("position", &position)
         coder.optional("note", &note)
+        coder.optional("space", &space)
+    }
+
+    private static func space(_ disk: StorageView) -> String? {
+        guard disk.totalBytes > 0 else { return nil }
+        let period = disk.daysLeft.map {
+            $0 < 730 ? "about \(Counted.text($0, "day"))" : $0 < 7_300 ? "years" : "decades"
+        }
+        return ByteText.text(Int(clamping: disk.freeBytes))
+            + (period.map { ", enough for \($0)" } ?? "")
     }
 
     private static func state(_ node: NodeView, _ view: ClusterView) -> String {

@@ -65,7 +65,8 @@ extension Notification {
     /// The log's text for slow mail names Mandrill, whichever service delivers.
     var shownReason: String {
         if state == .sinkCompacted || state == .subscriptionCompacted, let sequence {
-            return "it had not read from sequence \(sequence) on when revisions were removed there"
+            return
+                "revisions were removed before it had read them, the first at sequence \(sequence) or later"
         }
         if mayBeWatchLimit {
             return "the limit of \(MailLimits.olderWatches) watches is reached, or \(reason)"

@@ -73,7 +73,7 @@ package struct ClusterTopology {
     func silence(of node: ClusterClient.Node, now: Instant) -> UInt64? {
         let peers = statuses.flatMap { $0.connectivity?.peers ?? [] }
         let heard = peers.filter { $0.id == node.id && $0.silentMilliseconds < .max }
-        let own = node.receivedAt.map { now.nanoseconds(since: $0) / 1_000_000 }
+        let own = node.heardAt.map { now.nanoseconds(since: $0) / 1_000_000 }
         return (heard.map { UInt64($0.silentMilliseconds) } + [own].compactMap(\.self)).min()
     }
 
