@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 import Crypto
 import Ledger
 package import Records
@@ -70,6 +70,11 @@ package struct LaterErasures {
             events[row.mark] = found
         }
         return true
+    }
+
+    /// Leaves out the erasures with these marks.
+    package mutating func remove(_ marks: Set<Digest>) {
+        rows.removeAll { marks.contains($0.mark) }
     }
 
     private func sharedEnd(with other: Manifest) -> Sequence {

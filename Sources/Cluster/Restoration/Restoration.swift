@@ -28,6 +28,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
     private let keepsTokens: Bool
     private let dropsDamaged: Bool
     private let erasures: LaterErasures?
+    private let stops: [OutboundStop]
     private let hash = SHA256()
 
     /// `genesisEntry` founds the new cluster; `until`: events from this sequence on are left out; `isNode`:
@@ -35,9 +36,10 @@ package struct Restoration<Source: Disk, Target: Disk> {
     package init(
         from source: Source, isNode: Bool = false, to target: Target,
         founding genesisEntry: Entry, until: Sequence?, keepsTokens: Bool,
-        dropsDamaged: Bool = false, erasures: LaterErasures? = nil
+        dropsDamaged: Bool = false, erasures: LaterErasures? = nil, stops: [OutboundStop] = []
     ) throws(ByteDefect) {
         self.erasures = erasures
+        self.stops = stops
         self.dropsDamaged = dropsDamaged
         self.isNode = isNode
         self.source = source
@@ -93,6 +95,9 @@ package struct Restoration<Source: Disk, Target: Disk> {
         end.append(founding(on: origin, after: end))
         let author = genesis.administrator.id
         erasures?.record(in: &end, size: origin.size, by: author, secret: genesisEntry.bytes)
+        for stop in stops {
+            stop.apply(to: &ledger, in: &end, by: author, secret: genesisEntry.bytes)
+        }
         end.seal(term: end.term)
         guard let seal = end.last else { preconditionFailure("a segment without its SEAL") }
         ledger.found(

@@ -247,7 +247,7 @@ extension DirectoryCommand.Change {
             let uniqueID = try NamedID(&cursor, bytes).uniqueID
             self = .erase(uniqueID: uniqueID, reason: try cursor.text(bytes))
         case 40: self = .eraseRecords(try RecordErasure(&cursor, bytes))
-        case 41: self = .eraseBatch(try ErasureBatch(&cursor, bytes))
+        case 41, 42: self = .eraseBatch(try ErasureBatch(&cursor, bytes, hasMarks: kind == 42))
         case 50:
             self = .setRetention(
                 try cursor.flag(bytes) ? try RetentionSetting(&cursor, bytes) : nil)
@@ -304,7 +304,7 @@ extension DirectoryCommand.Change {
             bytes.append(40)
             order.append(to: &bytes)
         case .eraseBatch(let batch):
-            bytes.append(41)
+            bytes.append(batch.checkedEnd == nil ? 41 : 42)
             batch.append(to: &bytes)
         case .setRetention(let setting):
             bytes += [50, setting == nil ? 0 : 1]

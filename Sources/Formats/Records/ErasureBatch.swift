@@ -5,6 +5,8 @@ import Bytes
 package struct ErasureBatch: Equatable, Sendable {
     /// Unique_ids of one order. More are refused.
     package static let limit: Int = 1_000
+    /// Marks of one order, which the leader closes in one step.
+    package static let markLimit: Int = 100
     /// Bytes of its reason, which every entry repeats. A longer one is malformed.
     package static let reasonBytes: Int = 1_000
     /// The request that its entries name. It stands for none, and so they take no room among the
@@ -13,19 +15,27 @@ package struct ErasureBatch: Equatable, Sendable {
 
     package let uniqueIDs: [[UInt8]]
     package let reason: String
+    /// If set, `uniqueIDs` holds marks, and the sender has found no event with one of them before
+    /// this sequence. The leader cannot look up a mark, so it closes them only while its log ends there.
+    package let checkedEnd: Sequence?
 
-    package init(uniqueIDs: [[UInt8]], reason: String) {
+    package init(uniqueIDs: [[UInt8]], reason: String, checkedEnd: Sequence? = nil) {
+        self.checkedEnd = checkedEnd
         self.uniqueIDs = uniqueIDs
         self.reason = reason
     }
 
-    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>, hasMarks: Bool) throws(ByteDefect) {
+        checkedEnd = hasMarks ? Sequence(try cursor.integer(bytes)) : nil
+        let lengths = hasMarks ? Digest.byteCount...Digest.byteCount : 1...Limits.shortStringBytes
         let count: UInt32 = try cursor.integer(bytes)
-        guard count > 0, count <= Self.limit else { throw ByteDefect(offset: cursor.offset - 4) }
+        guard count > 0, count <= (hasMarks ? Self.markLimit : Self.limit) else {
+            throw ByteDefect(offset: cursor.offset - 4)
+        }
         var uniqueIDs: [[UInt8]] = []
         for _ in 0..<count {
             let range: Range<Int> = try cursor.counted(bytes)
-            guard (1...Limits.shortStringBytes).contains(range.count) else {
+            guard lengths.contains(range.count) else {
                 throw ByteDefect(offset: range.lowerBound)
             }
             uniqueIDs.append(bytes.copy(range))
@@ -36,6 +46,7 @@ package struct ErasureBatch: Equatable, Sendable {
     }
 
     func append(to bytes: inout [UInt8]) {
+        if let checkedEnd { bytes.append(littleEndian: checkedEnd.value) }
         bytes.append(littleEndian: UInt32(uniqueIDs.count))
         for uniqueID in uniqueIDs { bytes.append(counted: uniqueID) }
         bytes.append(counted: reason)

@@ -80,6 +80,9 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var boundsErasureRounds: Bool { self >= .v4 }
     package var takesStepsBetweenRounds: Bool { self >= .v5 }
     package var shortensDigests: Bool { self >= .v6 }
+    package var sendsOwnProblems: Bool { self >= .v6 }
+    /// An erasure may name its unique_id by the mark alone.
+    package var erasesByMark: Bool { self >= .v8 }
     package var resetsSubscriptions: Bool { self >= .v8 }
     /// A compaction run can be stopped, and the log records its end with what it removed.
     package var recordsRunEnds: Bool { self >= .v8 }

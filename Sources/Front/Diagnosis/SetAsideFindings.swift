@@ -7,6 +7,12 @@ package struct ReportedStore {
     let isFromRepair: Bool
     let mayHoldErased: Bool
 
+    /// The command that lists what this store and the others beside it have.
+    var recoveryCommand: String {
+        let parent = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? ""
+        return ClusterExamination.recoveryCommand(parent.isEmpty ? path : parent)
+    }
+
     package static func all(in status: ClusterView) -> [ReportedStore] {
         status.nodes.flatMap { node in
             node.setAside.map { store in
@@ -23,8 +29,8 @@ extension ClusterExamination {
     var setAsideWarnings: [String] {
         ReportedStore.all(in: view).filter { !$0.isFromRepair && !$0.mayHoldErased }.map {
             "A restore moved the previous store to \($0.path) on \(host($0.node)). Erasures and "
-                + "retention do not reach it. Before you delete it, `\(Self.recoveryCommand($0.path))` "
-                + "lists what only it has." + installation.deletionHint
+                + "retention do not reach it. Before you delete it, `\($0.recoveryCommand)` "
+                + "lists what only old stores have." + installation.deletionHint
         }
     }
 
@@ -43,7 +49,7 @@ extension ClusterExamination {
             meaning: "If the other nodes' disks were rolled back, that is the only copy of some "
                 + "acknowledged events. \(Self.recoverySteps) Then delete the old store."
                 + installation.deletionHint,
-            host: host(store.node), command: Self.recoveryCommand(store.path))
+            host: host(store.node), command: store.recoveryCommand)
     }
 
     private func unfinishedErasure(_ store: ReportedStore) -> Finding {
@@ -54,7 +60,7 @@ extension ClusterExamination {
                 "Daybook never changes a store that was set aside, and it may have events that "
                 + "exist nowhere else. \(Self.recoverySteps) Then delete it: "
                 + "`rm -r \(ShellWord.quoted(store.path))`." + installation.deletionHint,
-            host: host(store.node), command: Self.recoveryCommand(store.path))
+            host: host(store.node), command: store.recoveryCommand)
     }
 
     static let recoverySteps: String =

@@ -1,13 +1,12 @@
 import Bytes
 import CommandLine
 import JSON
-package import Linux
 import Records
 package import Restoration
 
 /// The difference between an old store and the present one, as `restore` and `recover` print it.
 package struct DifferenceSummary {
-    /// Further names are only counted.
+    /// Further names of things that `recover` repeats are only counted.
     private static let shownNames: Int = 20
 
     package static let copying: String =
@@ -20,66 +19,95 @@ package struct DifferenceSummary {
     private var recoverable: [String] = []
     /// One line for each kind that it does not.
     private var manual: [String] = []
-    /// Empty if there is nothing to recover.
-    var command: String = ""
+    /// One line for each action of the administrative changes that it does not repeat.
+    private var changes: [String] = []
 
     init(_ path: String, _ obstacle: String) {
         self.path = path
         manual = ["anything, because it \(obstacle). Keep it, and run `daybook doctor` on it"]
     }
 
-    package init(_ path: String, _ found: StoreDifference<DirectoryDisk>) {
-        func name(_ hold: CaseHold) -> String {
-            "case " + String(decoding: hold.name, as: UTF8.self)
-        }
-        func name(_ token: TokenRow) -> String {
-            "token \(token.name.isEmpty ? "\(token.id)" : token.name)"
-        }
-        let (events, revisions) = found.events.missingCounts
-        let holds = found.cases.map(name) + found.holds.map { "event \($0.id)" }
+    package init(_ path: String, _ found: StoreDifference) {
+        let (events, revisions) = found.missing
+        let holds = found.cases.map(Self.name) + found.holds.map { "event \($0.id)" }
         let revoked =
-            found.revokedTokens.map(name)
+            found.revokedTokens.map { "token \($0.name.isEmpty ? "\($0.id)" : $0.name)" }
             + (found.deletedUsers + found.suspendedUsers).map { "user \($0.email)" }
-        let erasures = found.erasedIDs.count
+        let due = found.erasures.filter { $0.undoneID == nil }
+        let readable = due.compactMap(\.id)
         self.path = path
-        counts = (UInt64(revisions), UInt64(erasures), UInt64(holds.count), UInt64(revoked.count))
-        recoverable = [
-            revisions == 0
-                ? nil
-                : "\(Counted.text(revisions, "revision")) of \(Counted.text(events, "event"))",
-            Self.list(
-                found.erasedIDs,
-                "\(Counted.text(erasures, "erasure")) of events that are readable again"
-            ).map {
-                $0
-                    + ". If one was a mistake, recover --without-erasures, and `daybook erase` the others"
-            },
-            Self.list(holds, Counted.text(holds.count, "legal hold")),
-            Self.list(revoked, Counted.text(revoked.count, "revocation")),
-        ].compactMap(\.self)
-        manual = [
+        counts = (
+            UInt64(revisions), UInt64(readable.count), UInt64(holds.count), UInt64(revoked.count)
+        )
+        recoverable =
+            [
+                revisions == 0
+                    ? nil
+                    : "\(Counted.text(revisions, "revision")) of \(Counted.text(events, "event"))",
+                Self.list(
+                    readable,
+                    "\(Counted.text(readable.count, "erasure")) of events that are readable again"
+                ).map {
+                    $0
+                        + ". If one was a mistake, recover --without-erasures, and `daybook erase` the others"
+                },
+                due.count == readable.count
+                    ? nil
+                    : "\(Counted.text(due.count - readable.count, "erasure")) of events that the present "
+                        + "store lacks, and that clients could post again",
+                Self.list(holds, Counted.text(holds.count, "legal hold")),
+                Self.list(revoked, Counted.text(revoked.count, "revocation")),
+            ].compactMap(\.self) + found.stops.map { "a receiver less, so \($0.text)" }
+        manual = Self.losses(found, path)
+        changes = Self.lines(of: found.changes)
+    }
+
+    private static func losses(_ found: StoreDifference, _ path: String) -> [String] {
+        let undone = found.erasures.compactMap(\.undoneID)
+        return [
             found.hasLoss ? "its damaged entries: `daybook doctor` on it counts them" : nil,
+            found.hasExpiredChanges
+                ? "events and administrative changes that have expired there" : nil,
             found.droppedCount == 0
                 ? nil
                 : "\(Counted.text(found.droppedCount, "earlier revision")) that the present store has dropped as "
-                    + "damaged, or expired. If you need them: \(Self.copying)",
-            found.otherErasureCount == 0
+                    + "damaged, or expired. If you need them: \(copying)",
+            undone.isEmpty
                 ? nil
-                : "\(Counted.text(found.otherErasureCount, "erasure")) of newer events or of Daybook's own "
-                    + "records. It leaves those events out. Only `restore --apply-erasures` also erases the records, "
-                    + "and keeps clients from posting the events again",
-            found.erasedSince.isEmpty
+                : "\(Counted.text(undone.count, "erasure")) that a restore has undone: "
+                    + "\(undone.joined(separator: ", ")). These events stay, unless you `daybook erase` them again",
+            found.recordErasureCount == 0
                 ? nil
-                : "\(Counted.text(found.erasedSince.count, "event")) that the present store has erased. If that "
+                : "\(Counted.text(found.recordErasureCount, "erasure")) of Daybook's own records. "
+                    + "Repeat your `daybook erase --search`",
+            found.erasedSinceCount == 0
+                ? nil
+                : "\(Counted.text(found.erasedSinceCount, "event")) that the present store has erased. If that "
                     + "was a mistake, restore the old store like a backup",
-            Self.list(found.newTokens.map(name), "new tokens, which you have to create again"),
-            Self.list(
-                found.changedUsers.map(\.email), "users whose existence, password or access differs"
-            ),
-            Self.list(
-                revisions == 0 ? [] : found.endedCases.map(name),
+            list(
+                found.missing.revisions == 0 ? [] : found.endedCases.map(name),
                 "the times of recording, so these holds may miss recovered events"),
         ].compactMap(\.self)
+    }
+
+    private static func lines(of changes: [(action: String, subject: String)]) -> [String] {
+        var actions: [String] = []
+        var subjects: [String: [String]] = [:]
+        for (action, subject) in changes {
+            if subjects[action] == nil { actions.append(action) }
+            subjects[action, default: []].append(subject)
+        }
+        return actions.map { action in
+            let all = subjects[action] ?? []
+            var seen: Set<String> = [""]
+            let names = all.filter { seen.insert($0).inserted }
+            return action + (all.count > max(names.count, 1) ? " (\(all.count) times)" : "")
+                + (names.isEmpty ? "" : ": " + names.joined(separator: ", "))
+        }
+    }
+
+    private static func name(_ hold: CaseHold) -> String {
+        "case " + String(decoding: hold.name, as: UTF8.self)
     }
 
     private static func list(_ names: [String], _ title: String) -> String? {
@@ -94,21 +122,42 @@ package struct DifferenceSummary {
     package var text: String {
         [
             ("\(path) has, beyond the present store", recoverable),
-            ("To get them back, start Daybook and run", command.isEmpty ? [] : [command]),
             ("Of \(path), `daybook recover` cannot bring back", manual),
+            ("\(path) has changes that `daybook recover` does not repeat. Check each", changes),
         ].flatMap { $1.isEmpty ? [] : ["\($0):"] + $1.map { "  " + $0 } }
             .map { Printable.text($0) + "\n" }.joined()
     }
 
-    package func appendJSON(to output: inout [UInt8]) {
+    /// `command` recovers all stores.
+    package func appendJSON(command: String, to output: inout [UInt8]) {
         var object = JSONObjectWriter(to: &output)
         object.member("path", path, to: &output)
         object.member("revisions", counts.revisions, to: &output)
         object.member("erasures", counts.erasures, to: &output)
         object.member("holds", counts.holds, to: &output)
         object.member("revocations", counts.revocations, to: &output)
-        object.member("not_recoverable", manual, to: &output)
-        object.member("command", command, to: &output)
+        object.member("not_recoverable", manual + changes, to: &output)
+        object.member("command", hasRecoverable ? command : "", to: &output)
         object.close(to: &output)
+    }
+}
+
+extension OutboundStop {
+    /// The effect, and how to end it.
+    package var text: String {
+        switch self {
+        case .pauseSink(let name, _):
+            "the sink \(name) is paused. Delete it, or run `daybook sink resume \(name)`"
+        case .muteMonitor(let name):
+            "the monitor \(name) is muted. Delete it, or run `daybook monitor unmute \(name)`"
+        case .replaceAlertRules:
+            "the alert rules become those of the old store. Check them with `daybook alert show`"
+        case .limitNotify(let recipients):
+            "Daybook's own problems go "
+                + (recipients.isEmpty
+                    ? "to nobody" : "only to \(recipients.joined(separator: ", "))")
+                + ". Change that with `daybook settings notify=…`"
+        case .deleteMailServer: "the mail server is removed. Set one with `daybook mail set`"
+        }
     }
 }

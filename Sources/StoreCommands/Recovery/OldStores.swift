@@ -1,37 +1,66 @@
 import Bytes
-import Linux
-import Restoration
+import CommandLine
+import Diagnosis
+package import Linux
+package import Restoration
 
-/// The stores that restores have set aside in a data directory.
-package enum OldStores {
-    /// The newest first. What was done in a rehearsal never counts.
+/// The stores that may have more than a restored one: those that restores have set aside, and other backups.
+package struct OldStores {
+    /// One for each store that has something beyond the present one, or cannot be read.
+    package private(set) var summaries: [DifferenceSummary] = []
+    /// The command that recovers all of them; empty if none has anything to recover.
+    package private(set) var command: String = ""
+
+    package init() {}
+
+    /// The stores that are set aside in `root`, the newest first. What was done in a rehearsal never counts.
     package static func list(in root: String) -> [StoreDirectory] {
         ((try? SetAsideStore.names(in: root)) ?? []).reversed()
             .compactMap { try? StoreDirectory("\(root)/\($0)") }.filter { !$0.isRehearsal }
     }
 
-    /// One summary for each store that has something beyond the one in `root`, or cannot be read.
-    package static func summaries(in root: String) -> [DifferenceSummary] {
-        let stores = list(in: root).map { (path: $0.path, log: try? StoredLog(on: $0.disk)) }
-        guard !stores.isEmpty else { return [] }
-        let present = try? StoredLog(on: StoreDirectory(root).disk)
-        return stores.compactMap { path, old in
-            guard let old, let present else { return DifferenceSummary(path, "cannot be read") }
-            guard old.isRelated(to: present) else {
-                return (try? old.hasEvents()) == false
-                    ? nil : DifferenceSummary(path, "has the events of another Daybook")
+    package static func read(_ store: StoreDirectory) -> StoredLog<DirectoryDisk>? {
+        try? StoredLog(on: store.disk, isNode: !store.isBackup)
+    }
+
+    /// Compares `store` with those that are set aside in `root`, and with `backups`. `flags` end the command.
+    package init(
+        beside store: StoreDirectory?, in root: String, backups: [StoreDirectory], flags: String
+    ) {
+        let stores = Self.list(in: root).reversed() + backups
+        guard !stores.isEmpty else { return }
+        let present = store.flatMap(Self.read)
+        var related: [(store: StoreDirectory, log: StoredLog<DirectoryDisk>)] = []
+        for store in stores {
+            guard let old = Self.read(store), let present else {
+                summaries.append(DifferenceSummary(store.path, "cannot be read"))
+                continue
             }
-            guard
-                let found = try? StoreDifference(
-                    of: old, beyond: present, others: stores.compactMap(\.log))
-            else { return DifferenceSummary(path, "cannot be read") }
-            var summary = DifferenceSummary(path, found)
-            if summary.hasRecoverable {
-                summary.command =
-                    "daybook recover \(ShellWord.quoted(path)) --token-file "
-                    + ShellWord.quoted("\(root)/\(StoredFile.tokenName)")
+            if old.isRelated(to: present) {
+                related.append((store, old))
+            } else if !store.isBackup, (try? old.hasEvents()) != false {
+                summaries.append(DifferenceSummary(store.path, "has the events of another Daybook"))
             }
-            return summary.text.isEmpty ? nil : summary
         }
+        guard let present, !related.isEmpty else { return }
+        let found = try? HistoryDifference(
+            in: StoreHistory(present: present, old: related.map(\.log)),
+            recoveredCount: related.count)
+        var words = [root]
+        for (index, (store, _)) in related.enumerated() {
+            let summary =
+                found.map { DifferenceSummary(store.path, $0.stores[index]) }
+                ?? DifferenceSummary(store.path, "cannot be compared")
+            if !summary.text.isEmpty { summaries.append(summary) }
+            if store.isBackup, summary.hasRecoverable { words.append(store.path) }
+        }
+        guard summaries.contains(where: \.hasRecoverable) else { return }
+        command = "daybook recover " + words.map(ShellWord.quoted).joined(separator: " ") + flags
+    }
+
+    package var text: String {
+        summaries.map { "\n" + $0.text }.joined()
+            + (command.isEmpty
+                ? "" : "\nTo get them back, start Daybook and run:\n  \(Printable.text(command))\n")
     }
 }

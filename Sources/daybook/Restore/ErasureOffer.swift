@@ -20,8 +20,10 @@ struct ErasureOffer {
     /// Whether the replaced store was read, which knows the erasures after the newest backup.
     private(set) var hasReadStore: Bool = false
 
-    /// Asks at a terminal, unless the command line decides.
-    init(_ backup: OpenedBackup, oldLogs: [String], _ arguments: Arguments) throws {
+    /// Asks at a terminal, unless the command line decides. `undone` has the erasures to leave out.
+    init(
+        _ backup: OpenedBackup, oldLogs: [String], undone: [Digest: String], _ arguments: Arguments
+    ) throws {
         let newer = oldLogs + backup.newerBackups
         guard !newer.isEmpty, var erasures = LaterErasures(after: backup.directory.disk) else {
             if arguments.isSet(Self.flag.name) {
@@ -41,6 +43,13 @@ struct ErasureOffer {
             checklist.append("The erasures in \(path), which cannot be read.")
         }
         laterRetention = erasures.retention
+        erasures.remove(Set(undone.keys))
+        if !undone.isEmpty {
+            checklist.append(
+                "\(Counted.text(undone.count, "erasure")) that an earlier restore has undone: "
+                    + "\(undone.values.sorted().joined(separator: ", ")). These events stay, unless you "
+                    + "`daybook erase` them again.")
+        }
         guard case let times = erasures.times, !times.isEmpty else {
             if arguments.isSet(Self.flag.name) {
                 checklist.append(
@@ -59,7 +68,8 @@ struct ErasureOffer {
         checklist.append(
             isAccepted
                 ? "\(found). Those events are erased here too, and their bytes go after the start."
-                : "\(found). To apply them, restore again with --\(Self.flag.name).")
+                : "\(found). To apply them, restore again with --\(Self.flag.name) before you start Daybook."
+        )
     }
 
     /// Such as `2 on 2026-12-24, 1 on 2026-12-27`.

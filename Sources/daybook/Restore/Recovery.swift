@@ -1,9 +1,11 @@
 import Bytes
 import ClientCommands
 import CommandLine
+import JSON
 import Linux
 import Records
 import Restoration
+import StoreCommands
 
 /// The requests of `daybook recover`. One that is refused is named, and stops no other.
 struct Recovery {
@@ -33,8 +35,31 @@ struct Recovery {
                 : "\(refusedCount) refused: keep the old store, remove the cause, and run the command again\n")
     }
 
-    /// Erasures come before the holds that were added after them, and that would refuse them.
-    mutating func repeatChanges(_ found: StoreDifference<DirectoryDisk>, erases: Bool) throws {
+    /// Nothing is posted before the sinks are paused. Erasures come before the holds that were added
+    /// after them, and that would refuse them.
+    mutating func repeatChanges(_ plan: RecoveryPlan, erases: Bool) throws {
+        for found in plan.difference.stores {
+            for stop in found.stops { try send(stop.request, about: "not done (\(stop.text))") }
+            try repeatRevocations(found)
+        }
+        if erases { try repeatErasures(plan) }
+        for found in plan.difference.stores { try repeatHolds(found) }
+    }
+
+    /// An older gateway cannot record the recovery, which costs no event.
+    func record(_ record: RecoveryRecord) throws {
+        guard !record.sequences.isEmpty || record.skipsErasures else { return }
+        do throws(CommandFailure) {
+            let request = IdempotentRequest.post("/v1/cluster/recoveries", record.details)
+            _ = try ErasureRun.send(request, retries: true, client)
+        } catch {
+            guard error.code == .refused else { throw error }
+            Warnings.print(
+                "warning: the recovery is not recorded as an administrative event: \(error)")
+        }
+    }
+
+    private mutating func repeatRevocations(_ found: StoreDifference) throws {
         for token in found.revokedTokens {
             try send("/api/v1/tokens/revoke", [("id", "\(token.id)")])
         }
@@ -42,11 +67,30 @@ struct Recovery {
         for user in found.suspendedUsers {
             try send("/api/v1/users/update", [("id", user.email), ("access", "none")])
         }
+    }
+
+    private mutating func repeatErasures(_ plan: RecoveryPlan) throws {
+        let reason = "repeated from a replaced store"
+        let marks = plan.erasures.filter { $0.id == nil }.map(\.mark)
+        var closing = MarkClosing(marks, in: plan.present, client)
+        var cause = "the server was too busy"
+        do { try closing.run(reason: reason) } catch let failure as CommandFailure {
+            cause = "\(failure)"
+        }
+        if case let count = closing.remaining.count + closing.refusedCount, count > 0 {
+            Warnings.print(
+                "warning: clients can still post \(Counted.text(count, "erased event")) again: "
+                    + (closing.remaining.isEmpty ? "there is a legal hold" : cause)
+                    + ". Keep the old store, and run the command again later")
+        }
         var erasure = ErasureRun(
-            erases ? found.erasedIDs : [], reason: "repeated from a replaced store", client)
+            plan.erasures.compactMap(\.id) + closing.postedIDs, reason: reason, client)
         try erasure.run()
-        changeCount += erasure.erasedCount
+        changeCount += erasure.erasedCount + closing.closedCount
         refusedCount += erasure.refused.count
+    }
+
+    private mutating func repeatHolds(_ found: StoreDifference) throws {
         for hold in found.holds {
             try send("/v1/holds", [("unique_id", hold.id), ("reason", hold.reason)])
         }
@@ -69,13 +113,20 @@ struct Recovery {
     /// The first member names the subject.
     private mutating func send(_ target: String, _ members: [(StaticString, String?)]) throws {
         let given = members.compactMap { name, value in value.map { (name, $0) } }
+        if try send(IdempotentRequest.post(target, given), about: given[0].1) { changeCount += 1 }
+    }
+
+    /// Returns false if the request is refused.
+    @discardableResult
+    private mutating func send(_ request: HTTPRequest, about subject: String) throws -> Bool {
         do throws(CommandFailure) {
-            _ = try ErasureRun.send(IdempotentRequest.post(target, given), retries: true, client)
-            changeCount += 1
+            _ = try ErasureRun.send(request, retries: true, client)
+            return true
         } catch {
             guard error.code == .refused else { throw error }
             refusedCount += 1
-            Warnings.print("\(given[0].1): \(error)")
+            Warnings.print("\(subject): \(error)")
+            return false
         }
     }
 
@@ -133,5 +184,29 @@ struct Recovery {
         case .erased, .unreadable, .transient, .fatal: break
         }
         return false
+    }
+}
+
+extension OutboundStop {
+    fileprivate var request: HTTPRequest {
+        switch self {
+        case .pauseSink(let name, _):
+            return IdempotentRequest.post("/v1/sinks/\(name)/pause", [UInt8]())
+        case .muteMonitor(let name):
+            return IdempotentRequest.post(
+                "/v1/monitors/\(name)/mute", [("until", RFC3339.text(Self.muteEnd))])
+        case .replaceAlertRules(let source):
+            return IdempotentRequest.post(
+                "/api/v1/alerts/update", [("rules", source.isEmpty ? "\n" : source)])
+        case .limitNotify(let recipients):
+            var body: [UInt8] = []
+            var object = JSONObjectWriter(to: &body)
+            object.member("notify", recipients.isEmpty ? ["none"] : recipients, to: &body)
+            object.close(to: &body)
+            return IdempotentRequest.post("/v1/cluster/settings", body)
+        case .deleteMailServer:
+            return HTTPRequest(
+                method: "DELETE", target: "/v1/mail", headers: [IdempotentRequest.key])
+        }
     }
 }

@@ -15,12 +15,12 @@ struct RestoreChecklist {
     private static let shownHolds: Int = 100
 
     private(set) var items: [String] = []
-    let oldStores: [DifferenceSummary]
+    let oldStores: OldStores
 
     /// `hasNewTLS`: the command has made a new certificate authority.
     init(
         _ restored: Restored, from source: RestoreSource, hasNewTLS: Bool, targetKey: SecretKey?,
-        keyPlace: String, isRehearsal: Bool = false, oldStores: [DifferenceSummary] = []
+        keyPlace: String, isRehearsal: Bool = false, oldStores: OldStores = .init()
     ) {
         self.oldStores = oldStores
         addDamage(of: restored)
@@ -34,17 +34,17 @@ struct RestoreChecklist {
         }
         addHistory(of: restored, source.lostNode, source.erasures)
         if let later = source.erasures.laterRetention { add(later) }
+        items += source.stops.map { "A receiver was dropped after the backup, so \($0.text)." }
         addReaders(of: restored)
         addSecrets(of: restored, targetKey: targetKey, keyPlace: keyPlace)
         addSettings(of: restored, hasNewTLS: hasNewTLS)
     }
 
     var text: String {
-        "\nNot restored:\n" + items.map(Self.wrapped).joined()
-            + oldStores.map { "\n" + $0.text }.joined()
+        "\nNot restored:\n" + items.map(Self.wrapped).joined() + oldStores.text
     }
 
-    private var canRecover: Bool { oldStores.contains(where: \.hasRecoverable) }
+    private var canRecover: Bool { !oldStores.command.isEmpty }
 
     private mutating func addDamage(of restored: Restored) {
         let loss = restored.parent.loss
@@ -97,9 +97,11 @@ struct RestoreChecklist {
             let events: String = kept.map { "Events recorded after \($0)" } ?? "All events"
             items.append(
                 "\(events). "
-                    + (canRecover
-                        ? "Recover those below, and have clients post any others again."
-                        : "Have clients post again; duplicates are detected."))
+                    + (canRecover && isCut
+                        ? "The command below leaves them out. To get them after all, run it without --without-events."
+                        : canRecover
+                            ? "Recover those below, and have clients post any others again."
+                            : "Have clients post again; duplicates are detected."))
         }
         if case let dropped = restored.parent.droppedEvents, dropped > 0 {
             items.append(

@@ -22,7 +22,7 @@ enum RestoreCommand {
 
                 With --replace, NEW is the directory of a stopped `serve`, and may be DIR itself. The store
                 that is there is set aside. Its target key and certificates stay. The command lists what
-                that store has beyond the backup, and how to get it back.
+                that store and other dated backups have beyond the backup, and how to get it back.
 
                 If a cluster has lost most of its nodes for good, DIR can also be the data directory of
                 a surviving node, which must be stopped. --genesis, --node and --members are for
@@ -92,18 +92,25 @@ enum RestoreCommand {
         try handover?.perform()
         let aside = try replacement?.install(owner: handover?.owner)
         let keyPath = TargetKeyPath.standard(genesis: genesisPath)
+        let token = arguments.value("admin-token-file") ?? root + "/admin-token"
         let checklist = RestoreChecklist(
             restored, from: source, hasNewTLS: false,
             targetKey: targets.installed, keyPlace: "to \(keyPath)", isRehearsal: isRehearsal,
-            oldStores: replacement == nil || isRehearsal || isSalvage
-                ? [] : OldStores.summaries(in: root))
+            oldStores: isRehearsal || isSalvage
+                ? OldStores()
+                : OldStores(
+                    beside: try? StoreDirectory(root), in: root, backups: source.otherBackups,
+                    flags: (restored.parent.droppedEvents > 0 ? " --without-events" : "")
+                        + (arguments.value("genesis") == nil
+                            ? " --token-file \(ShellWord.quoted(token))" : "")))
         if arguments.isSet("json") {
-            StandardStream.output.write(json(restored, genesis, checklist, aside: aside))
+            StandardStream.output.write(
+                json(restored, genesis, checklist, from: source, aside: aside))
             return .done
         }
-        let token = arguments.value("admin-token-file") ?? root + "/admin-token"
         let files = arguments.value("genesis") == nil ? (genesisPath, token) : nil
         let lines = [
+            "restored from: \(Printable.text(source.chosenPath))\n",
             targets.installed.map { _ in "target key: \(keyPath)\n" }, handover?.text,
             aside.map {
                 "the old store is in \($0). Erasures do not reach it: remove it once you have what you need from it\(Installation.local.isContainer ? "." : "")\(Installation.local.deletionHint)\n"
@@ -274,7 +281,8 @@ enum RestoreCommand {
     }
 
     private static func json(
-        _ restored: Restored, _ genesis: Genesis, _ checklist: RestoreChecklist, aside: String?
+        _ restored: Restored, _ genesis: Genesis, _ checklist: RestoreChecklist,
+        from source: RestoreSource, aside: String?
     ) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
@@ -293,11 +301,12 @@ enum RestoreCommand {
         object.member("checklist", checklist.items, to: &output)
         object.name("old_stores", to: &output)
         var stores = JSONArrayWriter(to: &output)
-        for store in checklist.oldStores {
+        for store in checklist.oldStores.summaries {
             stores.element(to: &output)
-            store.appendJSON(to: &output)
+            store.appendJSON(command: checklist.oldStores.command, to: &output)
         }
         stores.close(to: &output)
+        object.member("source", source.chosenPath, to: &output)
         if let aside { object.member("set_aside", aside, to: &output) }
         object.close(to: &output)
         return output + [0x0A]

@@ -16,6 +16,10 @@ final class RestoreSource {
     /// The name of the node whose directory it is; nil for a backup.
     let lostNode: String?
     let erasures: ErasureOffer
+    /// The last backups of other series, and a newer one of this series.
+    let otherBackups: [StoreDirectory]
+    /// The changes that keep the new store from sending to receivers which were dropped since.
+    private(set) var stops: [OutboundStop]
     private let path: String
     /// The directory that the command makes.
     private let output: String
@@ -49,8 +53,12 @@ final class RestoreSource {
             if !dropsDamaged { try DamagedSource.refuse(disk, isNode: node != nil, until: until) }
         } catch { throw Self.failure(error, path, "", output: "") }
         self.dropsDamaged = dropsDamaged
+        let replaced = replacement?.oldStores(beside: backup.directory) ?? []
+        otherBackups = backup.otherBackups
+        let decisions = EarlierDecisions(for: backup.directory, in: replaced + otherBackups)
+        stops = decisions.stops
         erasures = try ErasureOffer(
-            backup, oldLogs: replacement?.oldLogs(beside: backup.directory) ?? [], arguments)
+            backup, oldLogs: replaced.map(\.disk.path), undone: decisions.undoneErasures, arguments)
         isOpen = true
         self.path = path
         self.output = output
@@ -69,6 +77,7 @@ final class RestoreSource {
     }
 
     var directory: StoreDirectory { backup.directory }
+    var chosenPath: String { backup.chosenPath }
 
     func close() { backup.close() }
 
@@ -91,10 +100,12 @@ final class RestoreSource {
 
     /// Writes the log of the cluster that `genesis` founds, without an identity. Durable on return.
     func restore(into target: DirectoryDisk, founding genesis: Entry) throws -> Restored {
+        // All members must make the same log, and they may see different old stores.
+        if try Genesis(genesis).members.count > 1 { stops = [] }
         let restoration: Restoration<DirectoryDisk, DirectoryDisk> = try Restoration(
             from: backup.directory.disk, isNode: lostNode != nil, to: target, founding: genesis,
             until: until.map { Sequence($0) }, keepsTokens: keepsTokens, dropsDamaged: dropsDamaged,
-            erasures: erasures.accepted)
+            erasures: erasures.accepted, stops: stops)
         var progress = ScanProgress("restoring", total: byteCount)
         defer { progress.clear() }
         let restored: Restored

@@ -41,11 +41,10 @@ final class StoreReplacement {
         oldLog.map { Links.areSame($0, source.disk.path) } ?? false
     }
 
-    /// The logs that may know more than `source`, the newest first.
-    func oldLogs(beside source: StoreDirectory) -> [String] {
+    /// The stores that may know more than `source`, the newest first.
+    func oldStores(beside source: StoreDirectory) -> [StoreDirectory] {
         guard !isOwn(source) else { return [] }
-        let own = old?.isRehearsal == false ? oldLog : nil
-        return [own].compactMap(\.self) + OldStores.list(in: root).map(\.disk.path)
+        return [old].compactMap(\.self).filter { !$0.isRehearsal } + OldStores.list(in: root)
     }
 
     /// Throws unless a rehearsal may take the old store's place.

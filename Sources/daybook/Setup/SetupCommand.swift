@@ -1,6 +1,7 @@
 import Bytes
 import CommandLine
 import Crypto
+import Diagnosis
 import Linux
 import Records
 import Restoration
@@ -63,8 +64,13 @@ enum SetupCommand {
             let checklist = RestoreChecklist(
                 restored, from: source, hasNewTLS: true,
                 targetKey: targets.installed,
-                keyPlace: "beside the genesis file of each gateway")
-            StandardStream.output.write(checklist.text)
+                keyPlace: "beside the genesis file of each gateway",
+                oldStores: OldStores(
+                    beside: source.directory, in: Installation.local.dataDirectory,
+                    backups: source.otherBackups,
+                    flags: " --token-file ADMIN-TOKEN"))
+            StandardStream.output.write(
+                "restored from: \(Printable.text(source.chosenPath))\n" + checklist.text)
         }
         return .done
     }

@@ -101,6 +101,9 @@ extension ReplicatedLog {
     func isErasing(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
         switch openCommand?.change {
         case .erase(let id, _): return bytes.equals(id.span, in: range)
+        case .eraseBatch(let batch) where batch.checkedEnd != nil:
+            let mark = ledger.mark(of: bytes.copy(range))
+            return batch.uniqueIDs.contains { Digest($0) == mark }
         case .eraseBatch(let batch):
             for id in batch.uniqueIDs where bytes.equals(id.span, in: range) { return true }
             return false
@@ -159,6 +162,8 @@ extension ReplicatedLog {
             return refusal(ofReleasingCase: name, by: holdReach(of: request))
         case .erase(let id, _):
             return refusal(ofErasing: id, request, checksOwner: true, &coverage, &turn)
+        case .eraseBatch(let batch) where batch.checkedEnd != nil:
+            return ledger.rules.version.erasesByMark ? nil : .refused
         case .eraseBatch: return ledger.rules.version >= .v4 ? nil : .refused
         }
     }
@@ -307,6 +312,19 @@ extension ReplicatedLog {
         let index = propose(kind, records: 1, body: body + payload, &turn)
         openCommand = (index, command.change, changed)
         return index
+    }
+
+    /// Proposes the erasure of a unique_id that has no event here, and is known only by its mark.
+    mutating func proposeClosing(
+        _ mark: Digest, reason: String, _ request: CommandRequest, _ turn: inout Turn
+    ) -> LogIndex {
+        var body = Self.record(request.record, about: ledger.subject(of: mark))
+        RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
+        let erasure = Erasure(
+            request: ErasureBatch.request, author: request.command.author, closedMark: mark,
+            uniqueID: [], reason: reason)
+        ControlPayload.erase(erasure).append(to: &body)
+        return propose(.erase, records: 1, body: body, &turn)
     }
 
     /// `Erasure.events`.

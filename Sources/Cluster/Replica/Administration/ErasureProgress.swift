@@ -54,6 +54,10 @@ struct ErasureProgress {
     mutating func proposeNext(_ log: inout ReplicatedLog, _ turn: inout Turn) -> Bool {
         turn.wantsTurn = true
         authorize(log.ledger, at: turn.wall)
+        if let end = batch.checkedEnd {
+            closeMarks(checkedTo: end, &log, &turn)
+            return true
+        }
         var proposed: Set<[UInt8]> = []
         var isReadable: Bool = true
         while let offset = remaining.last {
@@ -71,6 +75,32 @@ struct ErasureProgress {
             log.openCommand = (lastEntry, .eraseBatch(open), nil)
         }
         return isReadable
+    }
+
+    /// Proposes all marks in one step, so that no event comes between the check and an erasure.
+    private mutating func closeMarks(
+        checkedTo end: Sequence, _ log: inout ReplicatedLog, _ turn: inout Turn
+    ) {
+        let isChecked = log.catalogue.nextSequence == end
+        let held = Set(log.ledger.retention.holds.map(\.mark))
+        var proposed: Set<Digest> = []
+        for offset in remaining {
+            let mark = Digest(batch.uniqueIDs[offset])
+            if !reachesAll || RecordErasure.isMark(mark) {
+                refusals[offset] = .refused
+            } else if held.contains(mark) {
+                refusals[offset] = .held
+            } else if !log.ledger.retention.isClosed(mark) {
+                guard isChecked else {
+                    refusals[offset] = .unknownID
+                    continue
+                }
+                guard proposed.insert(mark).inserted else { continue }
+                lastEntry = log.proposeClosing(mark, reason: batch.reason, request, &turn)
+            }
+        }
+        remaining = []
+        if let lastEntry { log.openCommand = (lastEntry, .eraseBatch(batch), nil) }
     }
 
     /// Refuses the rest if a command since the last step took the author's permission away.
@@ -121,6 +151,7 @@ struct ErasureProgress {
     func results(_ ledger: Ledger) -> ErasureResults {
         let outcomes: [ErasureResults.Outcome] = batch.uniqueIDs.indices.map { offset in
             if let refusal = refusals[offset] { return refusal }
+            if batch.checkedEnd != nil { return .erased(events: 0, newest: nil) }
             guard let erased = ledger.erased(batch.uniqueIDs[offset]) else {
                 preconditionFailure("an erasure is missing at entry \(ledger.applied)")
             }

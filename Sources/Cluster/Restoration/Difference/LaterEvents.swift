@@ -2,165 +2,288 @@ import Bytes
 import Crypto
 import Ledger
 package import Records
+import RevisionTables
+import SegmentInspection
 package import SegmentLog
 
 // Invariants:
-// - an event that any of the stores has erased is in no result
-// - all results follow from the two logs, so work that was interrupted is found again
+// - an event whose erasure is in force in any of the stores is in no result
+// - all results follow from the logs, so work that was interrupted is found again
+// - memory holds the revisions of one part of the events, and one bit for each other revision
 
-/// The revisions that an old store recorded after its log parted from the present one's.
+/// The revisions that old stores recorded after their logs parted from the present one's.
 package struct LaterEvents<Source: Disk> {
-    private struct Stored {
+    /// The revisions that an old store has to give.
+    struct Missing {
+        /// One bit for each sequence from the fork on.
+        fileprivate var bits: [UInt64] = []
+        /// An event that only has the wrong current revision lacks one more post of the right one.
+        fileprivate(set) var eventCount: Int = 0
+        fileprivate(set) var revisionCount: Int = 0
+    }
+
+    /// A token or user whose revisions are recovered, and which no earlier recovery has recorded.
+    package struct Writer {
+        package let id: String
+        /// Its name or address; empty if the store has forgotten it.
+        package let name: String
+        let isUser: Bool
+        package fileprivate(set) var count: UInt64 = 0
+    }
+
+    private struct Position: Hashable {
+        let store: Int
         let sequence: Sequence
-        let content: Digest
-        let startedAt: Timestamp
-        let hasStop: Bool
+    }
 
-        /// `content` leaves out how times are written and notes are spaced, which a recovery may change.
-        init(_ record: RecordView, at sequence: Sequence, in bytes: [UInt8], _ hash: SHA256) {
-            var text: [UInt8] = []
-            for time in [record.startedAt, record.stoppedAt] {
-                text.append(littleEndian: time.microseconds)
-            }
-            for field in [
-                record.scriptName, record.hostName, record.fileName, record.updatedIn ?? 0..<0,
-            ] {
-                text += bytes[field] + [0xFF]
-            }
-            var (isQuoted, isEscaped) = (false, false)
-            for byte in bytes[record.notes ?? 0..<0] {
-                if isQuoted || byte > UInt8(ascii: " ") { text.append(byte) }
-                if byte == UInt8(ascii: "\""), !isEscaped { isQuoted.toggle() }
-                isEscaped = !isEscaped && byte == UInt8(ascii: "\\")
-            }
-            (self.sequence, content) = (sequence, Digest(hash.hash(text)))
-            (startedAt, hasStop) = (record.startedAt, record.stopTime != nil)
+    /// More revisions are compared in several passes, up to `passLimit`.
+    private static var entriesPerPass: UInt64 { 500_000 }
+    private static var passLimit: UInt64 { 8 }
+
+    private let history: StoreHistory<Source>
+    private let isRecovered: [Bool]
+    private let erased: Set<Digest>
+    private let seed: RevisionKey.Seed = .init(UInt64.random(in: 0...(.max)))
+    private(set) var missing: [Missing]
+    /// The revisions that have to become current again, each with its event's highest number.
+    private var displaced: [Position: Revision] = [:]
+    /// Current revisions that should not be, where a compaction has removed the right one.
+    private var outdated: Set<Sequence> = []
+    private var allWriters: [Writer] = []
+    private var writerOffsets: [[UInt8]: UInt32] = [:]
+    /// Users' starts without a stop, each with the sequence of its copy in the present store.
+    private var openRuns: [Position: Sequence?] = [:]
+    /// The first and last recovered revision in the present store that no recovery has recorded.
+    private var unrecorded: ClosedRange<Sequence>?
+
+    init(in history: StoreHistory<Source>, recovering stores: Set<Int>, erased: Set<Digest>) throws
+    {
+        (self.history, self.erased) = (history, erased)
+        isRecovered = history.stores.indices.map(stores.contains)
+        missing = history.stores.map { _ in Missing() }
+        let oldCount = history.stores.dropFirst().reduce(0) {
+            $0 + $1.log.nextSequence.value - min($1.fork.sequence.value, $1.log.nextSequence.value)
+        }
+        let passes = Int(min(2 * oldCount / Self.entriesPerPass + 1, Self.passLimit))
+        for pass in 0..<passes where oldCount > 0 {
+            var entries: [RevisionEntry] = []
+            entries.reserveCapacity(min(Int(clamping: oldCount * 2), 1 << 26) / passes + 1_024)
+            let isInPass = { (event: Int) in Int(event.magnitude % UInt(passes)) == pass }
+            for store in history.oldIndices { try read(store, where: isInPass, into: &entries) }
+            let events = Set(entries.lazy.filter { stores.contains(Int($0.store)) }.map(\.event))
+            guard !events.isEmpty else { continue }
+            try read(0, where: events.contains, into: &entries)
+            entries.sort { ($0.event, $0.moment) < ($1.event, $1.moment) }
+            compare(entries)
         }
     }
 
-    private struct Event {
-        /// The old store's later revisions, each with its sequence unless the present store has it too.
-        var contents: [Digest: Sequence?] = [:]
-        var oldCurrent: Stored?
-        /// When other old stores recorded their revisions of it.
-        var otherTimes: [Digest: Timestamp] = [:]
-        /// When a client posted the revision that has to be current.
-        var newestTime: Timestamp = .absent
-        /// That revision, unless it is `oldCurrent`.
-        var postedSince: (content: Digest, row: [UInt8])?
-        /// The present store's current revision; nil if a client made it so after the fork.
-        var replaceable: Digest?
-        var highest: Revision = .zero
+    // MARK: Comparing
 
-        var isDisplaced: Bool {
-            guard let replaceable, let wanted = postedSince?.content ?? oldCurrent?.content else {
-                return false
-            }
-            return replaceable != wanted
-        }
-
-        var lacksRevisions: Bool { contents.values.contains { $0 != nil } }
-
-        /// Takes the present store's next revision.
-        mutating func add(
-            _ revision: Stored, _ record: RecordView, in bytes: [UInt8], isShared: Bool
-        ) {
-            let isInOld = contents[revision.content] != nil
-            if isInOld { contents[revision.content] = .some(nil) }
-            guard !record.isLateStart else { return }
-            replaceable = isShared || record.suppressesAlerts ? revision.content : nil
-            let isLate =
-                !revision.hasStop && oldCurrent?.hasStop == true
-                && oldCurrent?.startedAt == revision.startedAt
-            // A revision that was recovered from another store is as old as it was there.
-            let time =
-                (record.suppressesAlerts ? otherTimes[revision.content] : nil)
-                ?? Timestamp(microseconds: .max)
-            guard !isShared, !isInOld, !isLate, time >= newestTime else { return }
-            (postedSince, newestTime) = (
-                (revision.content, LaterEvents.row(record, in: bytes)), time
-            )
-        }
-    }
-
-    private let old: StoredLog<Source>
-    private let fork: Sequence
-    private var events: [[UInt8]: Event] = [:]
-
-    init(
-        of old: StoredLog<Source>, from fork: Sequence, _ present: StoredLog<Source>,
-        others: [StoredLog<Source>]
+    private mutating func read(
+        _ index: Int, where isWanted: (Int) -> Bool, into entries: inout [RevisionEntry]
     ) throws {
-        (self.old, self.fork) = (old, fork)
-        let (erasures, hash) = (([old, present] + others).map(\.log.ledger.retention), SHA256())
-        try old.forEachEvent(from: fork) { stored, sequence, time, bytes in
-            guard case .record(let record) = stored, record.resource == .auditEvent,
-                case let id = Array(bytes[record.uniqueID]),
-                case let mark = old.log.ledger.mark(of: id),
-                !erasures.contains(where: { $0.isClosed(mark) })
+        let (store, hash) = (history.stores[index], SHA256())
+        let closers = [store.ledger.retention, history.present.ledger.retention]
+        let checksMarks = index > 0 && (!erased.isEmpty || closers.contains(where: \.hasClosed))
+        var digests = RecordDigests()
+        try store.log.forEachEvent(from: store.fork.sequence) { stored, sequence, time, bytes in
+            guard let (id, _) = LostRevisions.revision(of: stored, in: bytes),
+                case let event = RevisionKey(id.span, 0..<id.count, seed: seed).hashValue,
+                isWanted(event)
             else { return }
-            let revision = Stored(record, at: sequence, in: bytes, hash)
-            events[id, default: Event()].contents[revision.content] = sequence
-            guard !record.isLateStart else { return }
-            events[id]?.oldCurrent = revision
-            events[id]?.newestTime = time
+            if checksMarks, case let mark = store.log.mark(of: id),
+                erased.contains(mark) || closers.contains(where: { $0.isClosed(mark) })
+            {
+                return
+            }
+            var entry = RevisionEntry(
+                event: event, store: index, moment: store.moment(of: sequence, at: time))
+            switch stored {
+            case .record(let record):
+                entry.read(record, in: bytes, &digests, hash)
+                if isRecovered[index] { entry.writer = writer(of: record, in: bytes, store) }
+            case .stub(let stub) where index == 0: entry.read(stub)
+            case .stub, .pruned: return
+            }
+            // A recovered revision is as old as its store, which may be deleted by now.
+            if entry.marks.contains(.quiet), let recovery = store.recovery(of: sequence) {
+                let last = Timestamp(microseconds: .max)
+                entry.moment = Moment(
+                    raised: recovery.historyEnd, recorded: last, sequence: sequence)
+            }
+            entries.append(entry)
         }
-        guard !events.isEmpty else { return }
-        for other in others {
-            try? other.forEachEvent(from: other.fork(from: present).sequence) {
-                stored, sequence, time, bytes in
-                guard case .record(let record) = stored, record.resource == .auditEvent else {
-                    return
-                }
-                events[Array(bytes[record.uniqueID])]?.otherTimes[
-                    Stored(record, at: sequence, in: bytes, hash).content] = time
+    }
+
+    private mutating func writer(
+        of record: RecordView, in bytes: [UInt8], _ store: StoreHistory<Source>.Store
+    ) -> UInt32 {
+        // A session's user follows the session's id.
+        let text = Array(bytes[record.writtenBy].suffix(16))
+        if let known = writerOffsets[text] { return known }
+        let directory = store.ledger.directory
+        let user = Records.Writer.user(bytes.span, record.writtenBy)
+        let token = Records.Writer.credential(bytes.span, record.writtenBy).flatMap(directory.token)
+        let name = user.flatMap(directory.user)?.email ?? token?.name ?? ""
+        allWriters.append(
+            Writer(id: String(decoding: text, as: UTF8.self), name: name, isUser: user != nil))
+        writerOffsets[text] = UInt32(allWriters.count - 1)
+        return UInt32(allWriters.count - 1)
+    }
+
+    private mutating func compare(_ entries: [RevisionEntry]) {
+        let forks = history.stores.map(\.fork.sequence)
+        var start = 0
+        while start < entries.count {
+            let end =
+                entries[start...].firstIndex { $0.event != entries[start].event } ?? entries.count
+            var group = ArraySlice(Array(entries[start..<end]))
+            start = end
+            guard let named = group.first(where: { isRecovered[Int($0.store)] }) else { continue }
+            let event = EventComparison(&group, forks: forks, isRecovered: isRecovered)
+            add(originalsOf: event)
+            guard let newest = event.newest, let current = event.current,
+                newest.content != current.content, event.copy(of: newest.content) != nil,
+                isReplaceable(current, forks)
+            else { continue }
+            guard
+                let source = group.first(where: {
+                    $0.content == newest.content && !$0.marks.contains(.compacted)
+                })
+            else {
+                outdated.insert(current.sequence)
+                continue
+            }
+            displaced[Position(store: Int(source.store), sequence: source.sequence)] = event.highest
+            guard event.originals.allSatisfy({ $0.copy != nil }) else { continue }
+            missing[Int(named.store)].eventCount += 1
+            missing[Int(named.store)].revisionCount += 1
+        }
+    }
+
+    /// A revision that a client has made current in the present cluster stays so.
+    private func isReplaceable(_ current: RevisionEntry, _ forks: [Sequence]) -> Bool {
+        !current.marks.contains(.compacted)
+            && (current.marks.contains(.quiet)
+                || current.sequence < max(history.ownStart, forks.max() ?? .zero))
+    }
+
+    private mutating func add(originalsOf event: EventComparison) {
+        var countedStores: [Int] = []
+        for (old, copy) in event.originals {
+            let store = Int(old.store)
+            if let copy {
+                guard copy.marks.contains(.quiet), copy.sequence >= history.ownStart,
+                    history.present.recovery(of: copy.sequence) == nil
+                else { continue }
+                let (first, last) = (unrecorded?.lowerBound, unrecorded?.upperBound)
+                unrecorded =
+                    min(first ?? .greatest, copy.sequence)...max(last ?? .zero, copy.sequence)
+            } else {
+                let offset = Int(old.sequence.value - history.stores[store].fork.sequence.value)
+                while missing[store].bits.count <= offset / 64 { missing[store].bits.append(0) }
+                missing[store].bits[offset / 64] |= 1 << UInt64(offset % 64)
+                missing[store].revisionCount += 1
+                if !countedStores.contains(store) { countedStores.append(store) }
+            }
+            allWriters[Int(old.writer)].count += 1
+            if allWriters[Int(old.writer)].isUser, event.newest?.content == old.content,
+                !old.marks.contains(.hasStop)
+            {
+                openRuns[Position(store: store, sequence: old.sequence)] = .some(copy?.sequence)
             }
         }
-        try present.forEachEvent(from: .zero) { stored, sequence, _, bytes in
-            guard let (id, number) = LostRevisions.revision(of: stored, in: bytes) else { return }
-            events[id]?.highest = number
-            guard case .record(let record) = stored else { return }
-            events[id]?.add(
-                Stored(record, at: sequence, in: bytes, hash), record, in: bytes,
-                isShared: sequence < fork)
-        }
+        for store in countedStores { missing[store].eventCount += 1 }
     }
 
-    private var missing: [Sequence] {
-        events.values.flatMap { $0.contents.values.compactMap(\.self) }
+    // MARK: Results
+
+    /// The most frequent comes first.
+    package var writers: [Writer] {
+        allWriters.filter { $0.count > 0 }.sorted { ($1.count, $0.id) < ($0.count, $1.id) }
     }
 
-    /// An event that only has the wrong current revision lacks one more post of the right one.
-    package var missingCounts: (events: Int, revisions: Int) {
-        let displaced = events.values.count { $0.isDisplaced && !$0.lacksRevisions }
-        return (events.values.count(where: \.lacksRevisions) + displaced, missing.count + displaced)
+    /// The record of the recovered revisions that have none yet.
+    package func record(skipsErasures: Bool) -> RecoveryRecord {
+        let ends = history.oldIndices.filter { isRecovered[$0] }.map { history.stores[$0].end }
+        var record = RecoveryRecord(
+            sequences: unrecorded.map { $0.lowerBound..<$0.upperBound.advanced(by: 1) }
+                ?? .zero ..< .zero,
+            historyEnd: ends.max() ?? .absent, skipsErasures: skipsErasures)
+        record.writers = writers.map { .init(id: $0.id, revisions: $0.count) }
+        record.openRuns = openRuns.values.compactMap(\.self).sorted()
+        return record
     }
 
-    /// Calls `body` with each missing revision as JSON, in the order of the old log.
+    /// The unique_ids of the runs that users have begun, and can no longer end once they are recovered.
+    package func openRunIDs() throws -> [String] { try ids(at: Set(openRuns.keys)) }
+
+    /// The unique_ids whose newest revision was compacted away while an older one was current.
+    package func outdatedIDs() throws -> [String] {
+        try ids(at: Set(outdated.map { Position(store: 0, sequence: $0) }))
+    }
+
+    /// Calls `body` with each missing revision as JSON, in the order in which they were first recorded.
     package func forEachMissing(_ body: ([UInt8]) throws -> Void) throws {
-        try oldRows(at: Set(missing)) { row, _ in try body(row) }
+        var files = history.stores.map { $0.log.segments(from: $0.fork.sequence)[...] }
+        var rows = history.stores.map { _ in ArraySlice<(moment: Moment, json: [UInt8])>() }
+        while true {
+            for store in history.oldIndices where !missing[store].bits.isEmpty {
+                while rows[store].isEmpty, let file = files[store].popFirst() {
+                    rows[store] = try missingRows(in: file, of: store)[...]
+                }
+            }
+            let heads = rows.enumerated().compactMap { store, queue in
+                queue.first.map { (moment: $0.moment, store: store) }
+            }
+            guard let next = heads.min(by: { $0.moment < $1.moment }) else { return }
+            try body(rows[next.store].removeFirst().json)
+        }
     }
 
     /// Once the missing revisions are posted without alerts: calls `body` with each revision that has to
     /// become current again, and with its event's highest number.
     package func forEachDisplaced(_ body: ([UInt8], Revision) throws -> Void) throws {
-        var wanted: [Sequence: Revision] = [:]
-        for event in events.values where event.isDisplaced {
-            if let row = event.postedSince?.row {
-                try body(row, event.highest)
-            } else if let revision = event.oldCurrent {
-                wanted[revision.sequence] = event.highest
-            }
+        try forEachRecord(at: Set(displaced.keys)) { position, record, bytes in
+            try body(Self.row(record, in: bytes), displaced[position] ?? .zero)
         }
-        try oldRows(at: Set(wanted.keys)) { try body($0, wanted[$1] ?? .zero) }
     }
 
-    private func oldRows(at sequences: Set<Sequence>, _ body: ([UInt8], Sequence) throws -> Void)
-        throws
+    private func missingRows(in file: SegmentFile, of index: Int) throws
+        -> [(moment: Moment, json: [UInt8])]
     {
-        try old.forEachEvent(from: fork) { stored, sequence, _, bytes in
-            guard sequences.contains(sequence), case .record(let record) = stored else { return }
-            try body(Self.row(record, in: bytes), sequence)
+        let (store, bits) = (history.stores[index], missing[index].bits)
+        var rows: [(moment: Moment, json: [UInt8])] = []
+        try store.log.forEachEvent(in: file) { stored, sequence, time, bytes in
+            guard sequence >= store.fork.sequence, case .record(let record) = stored,
+                case let offset = Int(sequence.value - store.fork.sequence.value),
+                offset / 64 < bits.count, bits[offset / 64] >> UInt64(offset % 64) & 1 == 1
+            else { return }
+            rows.append((store.moment(of: sequence, at: time), Self.row(record, in: bytes)))
+        }
+        return rows
+    }
+
+    private func ids(at positions: Set<Position>) throws -> [String] {
+        var ids: [String] = []
+        try forEachRecord(at: positions) {
+            ids.append(String(decoding: $2[$1.uniqueID], as: UTF8.self))
+        }
+        return ids
+    }
+
+    private func forEachRecord(
+        at positions: Set<Position>, _ body: (Position, RecordView, [UInt8]) throws -> Void
+    ) throws {
+        for (index, store) in history.stores.enumerated() {
+            let first = positions.filter { $0.store == index }.map(\.sequence).min()
+            try store.log.forEachEvent(from: first ?? .greatest) { stored, sequence, _, bytes in
+                guard case let position = Position(store: index, sequence: sequence),
+                    positions.contains(position), case .record(let record) = stored
+                else { return }
+                try body(position, record, bytes)
+            }
         }
     }
 

@@ -1,6 +1,6 @@
-import Bytes
+package import Bytes
 import Ledger
-import Records
+package import Records
 import SegmentInspection
 package import SegmentLog
 
@@ -9,6 +9,9 @@ package struct StoredLog<Source: Disk> {
     package let log: ClosedLog
     private let disk: Source
 
+    package var clusterID: Identifier { log.manifest.clusterID }
+    package var nextSequence: Sequence { log.manifest.nextSequence }
+
     package init(on disk: Source, isNode: Bool = true) throws(RestorationFailure) {
         log = try ClosedLog(on: disk, isNode: isNode)
         self.disk = disk
@@ -16,6 +19,20 @@ package struct StoredLog<Source: Disk> {
 
     /// Whether both go back to the same first cluster.
     package func isRelated(to other: Self) -> Bool { log.ledger.origin == other.log.ledger.origin }
+
+    /// The mark that stays of the unique_id when it is erased.
+    package func mark(of uniqueID: [UInt8]) -> Digest { log.ledger.mark(of: uniqueID) }
+
+    /// The first sequence after the part that `cluster` wrote; nil unless this log was restored from it.
+    func end(ofAncestor cluster: Identifier) -> Sequence? {
+        cluster == clusterID
+            ? nil : log.manifest.segments.last { $0.clusterID == cluster }?.nextSequence
+    }
+
+    /// The last segment that a restore took over from another cluster.
+    var lastInherited: SegmentDescriptor? {
+        log.manifest.segments.last { $0.clusterID != clusterID }
+    }
 
     /// Whether anything but administrative events was ever recorded, such as those of the default backup.
     package func hasEvents() throws -> Bool {
@@ -32,31 +49,45 @@ package struct StoredLog<Source: Disk> {
         from start: Sequence,
         _ body: (StoredRecords.Stored, Sequence, Timestamp, [UInt8]) throws -> Void
     ) throws {
-        for file in log.segments where file.descriptor?.nextSequence ?? .greatest > start {
-            let bytes = try log.bytes(of: file, on: disk)
-            var failure: (any Error)?
-            try file.forEachEvent(in: bytes) { stored, sequence, time in
-                guard sequence >= start, failure == nil else { return }
-                do { try body(stored, sequence, time, bytes) } catch { failure = error }
-            }
-            if let failure { throw failure }
+        for file in segments(from: start) {
+            try forEachEvent(in: file) { if $1 >= start { try body($0, $1, $2, $3) } }
         }
     }
 
-    /// The unique_ids here that `other` has erased, and the number of its further erasures that this log lacks.
-    func events(erasedOnlyBy other: Self) throws -> (ids: [String], otherCount: Int) {
-        var marks = Set(
-            other.log.ledger.retention.erased.map(\.mark).filter {
-                !log.ledger.retention.isClosed($0)
-            })
-        var ids: [String] = []
-        try forEachEvent(from: marks.isEmpty ? .greatest : .zero) { stored, _, _, bytes in
-            guard let (id, _) = LostRevisions.revision(of: stored, in: bytes),
-                marks.remove(log.ledger.mark(of: id)) != nil
-            else { return }
-            ids.append(String(decoding: id, as: UTF8.self))
+    func segments(from start: Sequence) -> [SegmentFile] {
+        log.segments.filter { $0.descriptor?.nextSequence ?? .greatest > start }
+    }
+
+    func forEachEvent(
+        in file: SegmentFile,
+        _ body: (StoredRecords.Stored, Sequence, Timestamp, [UInt8]) throws -> Void
+    ) throws {
+        let bytes = try log.bytes(of: file, on: disk)
+        var failure: (any Error)?
+        try file.forEachEvent(in: bytes) { stored, sequence, time in
+            guard failure == nil else { return }
+            do { try body(stored, sequence, time, bytes) } catch { failure = error }
         }
-        return (ids, marks.count)
+        if let failure { throw failure }
+    }
+
+    /// The unique_id and first sequence of each event from `start` on that has one of the marks.
+    func events(marked marks: Set<Digest>, from start: Sequence = .zero) throws
+        -> [Digest: (id: String, sequence: Sequence)]
+    {
+        var found: [Digest: (id: String, sequence: Sequence)] = [:]
+        try forEachEvent(from: marks.isEmpty ? .greatest : start) { stored, sequence, _, bytes in
+            guard let (id, _) = LostRevisions.revision(of: stored, in: bytes),
+                case let mark = mark(of: id), marks.contains(mark), found[mark] == nil
+            else { return }
+            found[mark] = (String(decoding: id, as: UTF8.self), sequence)
+        }
+        return found
+    }
+
+    /// The marks that this log has erased and `other` has not.
+    func erasures(beyond other: Self) -> [Digest] {
+        log.ledger.retention.erased.map(\.mark).filter { !other.log.ledger.retention.isClosed($0) }
     }
 
     /// Counts the readable revisions before `end` of which `other` has only hashes.
@@ -86,17 +117,38 @@ package struct StoredLog<Source: Disk> {
         var fork = (
             sequence: shared?.nextSequence ?? .zero, time: shared?.seal.timestamp ?? .absent
         )
-        var times: [Sequence: Timestamp] = [:]
-        try forEachEvent(from: fork.sequence) { _, sequence, time, _ in times[sequence] = time }
-        try other.forEachEvent(from: fork.sequence) { stored, sequence, time, _ in
-            var last = (sequence: sequence, time: time)
-            if case .pruned(let run) = stored {
-                last = (sequence.advanced(by: run.count - 1), run.lastRecordedAt)
+        var files = segments(from: fork.sequence)[...]
+        var (times, loadedEnd) = ([Sequence: Timestamp](), Sequence.zero)
+        do {
+            try other.forEachEvent(from: fork.sequence) { stored, sequence, time, _ in
+                var last = (sequence: sequence, time: time)
+                if case .pruned(let run) = stored {
+                    last = (sequence.advanced(by: run.count - 1), run.lastRecordedAt)
+                }
+                while last.sequence >= loadedEnd {
+                    guard let file = files.popFirst() else { throw EndOfSharedLog() }
+                    (times, loadedEnd) = (
+                        try self.times(in: file), file.descriptor?.nextSequence ?? .greatest
+                    )
+                }
+                if times[last.sequence] == last.time {
+                    fork = (last.sequence.advanced(by: 1), last.time)
+                } else if times[last.sequence] != nil, case .record = stored {
+                    throw EndOfSharedLog()
+                }
             }
-            if times[last.sequence] == last.time {
-                fork = (last.sequence.advanced(by: 1), last.time)
-            }
-        }
+        } catch is EndOfSharedLog {}
         return fork
     }
+
+    private func times(in file: SegmentFile) throws -> [Sequence: Timestamp] {
+        var times: [Sequence: Timestamp] = [:]
+        try forEachEvent(in: file) { stored, sequence, time, _ in
+            if case .pruned = stored { return }
+            times[sequence] = time
+        }
+        return times
+    }
 }
+
+private struct EndOfSharedLog: Error {}

@@ -33,7 +33,8 @@ package enum CommandOutcomeResponse {
                 ? nativeSuccess(reply, command, state)
                 : CommandResponse.done(reply, command, requestID: requestID, state)
         case .erasures(let results):
-            return BatchErasure.response(results, to: command.command)
+            return RecoveryRoutes.response(results, to: command.command)
+                ?? BatchErasure.response(results, to: command.command)
                 ?? refuse(Refusal(.applicationCrash))
         case .unknownToken:
             return fail(

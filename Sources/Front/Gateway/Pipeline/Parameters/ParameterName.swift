@@ -24,6 +24,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case code, verifier, issuerOfRedirect
     case destination, keep, verified, uploaded, sameDisk, watchBackups
     case digest, proof, key
+    case marks, writers, openRuns, withoutErasures
 
     /// The name on the wire.
     package var text: String { Self.texts[Int(rawValue)] }
@@ -172,6 +173,10 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         case .digest: "digest"
         case .proof: "proof"
         case .key: "key"
+        case .marks: "marks"
+        case .writers: "writers"
+        case .openRuns: "open_runs"
+        case .withoutErasures: "without_erasures"
         }
     }
 }

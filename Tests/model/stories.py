@@ -1,0 +1,256 @@
+"""Stories of several restores, in which an administrator follows only the printed advice.
+
+The model is a store that was never restored. Each difference from it has to be named in some output.
+"""
+
+import random
+import re
+import shlex
+import shutil
+import signal
+import time
+from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler
+from typing import Any
+
+from story_changes import change_setting, kinds
+from support.cluster import TIMEOUT, Cluster
+from support.harness import until
+from support.receivers import Receiver
+from support.wire import event
+
+# The changes whose effect `recover` repeats, with the check of that effect in `Story.check_repeated`.
+REPEATED = {"tokens/revoke", "users/delete", "holds/create", "case_holds/create"}
+
+
+@dataclass
+class Change:
+    """An administrative event, with the name of its object, and the number of outputs before it."""
+
+    row: Any
+    name: str
+    outputs: int
+
+
+@dataclass
+class Model:
+    # The notes of each event's current revision, and whether that has a stop.
+    current: dict[str, tuple[str, bool]] = field(default_factory=dict)
+    erased: set[str] = field(default_factory=set)
+    # Events that are served again after an erasure, with a revision that is not predicted.
+    undone: set[str] = field(default_factory=set)
+    objects: list[tuple[str, str]] = field(default_factory=list)
+    changes: list[Change] = field(default_factory=list)
+    # For each deleted sink, the number of the first post that it must not get.
+    deleted_sinks: dict[str, int] = field(default_factory=dict)
+
+
+class PathReceiver(Receiver):
+    """Notes the number of each post that arrives, with the request's path."""
+
+    def __init__(self, port: int) -> None:
+        super().__init__(port, lambda *_: [])
+        self.arrivals: list[tuple[str, int]] = []
+
+    def take(self, handler: BaseHTTPRequestHandler, body: bytes) -> None:
+        self.arrivals += [(handler.path, int(number)) for number in re.findall(rb"post-(\d+)", body)]
+        super().take(handler, body)
+
+
+class Story:
+    def __init__(self, server: Cluster, receiver: PathReceiver, rng: random.Random) -> None:
+        self.server, self.receiver, self.rng = server, receiver, rng
+        self.model = Model()
+        self.kinds = kinds(server, f"http://127.0.0.1:{receiver.port}")
+        self.backups = server.directory / "backups"
+        self.outputs: list[str] = []
+        # The last command that a restore has printed, while it has not run.
+        self.advice: list[str] = []
+        self.count = 0
+
+    def tell(self) -> None:
+        self.work()
+        self.back_up()
+        for _ in range(self.rng.choice([2, 3])):
+            self.work()
+            if self.rng.random() < 0.4:
+                self.back_up()
+                self.work()
+            if self.rng.random() < 0.25:
+                self.damage()
+            else:
+                self.restore()
+            if self.rng.random() < 0.6:
+                self.work()
+            if self.rng.random() < 0.6:
+                self.recover(undoes_erasures=self.rng.random() < 0.4)
+        self.recover(undoes_erasures=False)
+        self.check_events()
+        self.check_changes()
+        self.check_sinks()
+
+    # Daily work
+
+    def work(self) -> None:
+        steps = [self.post] * 12 + [self.administer] * 6 + [self.erase, self.erase, self.compact]
+        for _ in range(18):
+            self.rng.choice(steps)()
+
+    def post(self) -> None:
+        self.count += 1
+        name, has_stop, notes = f"run-{self.rng.randrange(12)}", self.rng.random() < 0.7, f"post-{self.count}"
+        stop = "2030-01-01T00:00:00Z" if has_stop else None
+        (receipt,) = self.server.append([event(name, notes=[notes], stop_time=stop)], self.server.token)
+        if receipt.get("erased") or name in self.model.erased:
+            assert name in self.model.erased, f"{name} is closed, but its erasure was undone or never made"
+        elif has_stop or (name not in self.model.undone and not self.model.current.get(name, ("", False))[1]):
+            self.model.current[name] = (notes, has_stop)
+            self.model.undone.discard(name)
+
+    def erase(self) -> None:
+        if served := sorted(self.served()):
+            name = self.rng.choice(served)
+            self.server.run("erase", name, "--reason", "request", *["--wait"] * (self.rng.random() < 0.3))
+            self.model.erased.add(name)
+            self.model.undone.discard(name)
+            self.model.current.pop(name, None)
+
+    def compact(self) -> None:
+        self.server.run("compact", "--wait", code=None)
+
+    def administer(self) -> None:
+        self.count += 1
+        before, name, draw = self.administration()[-1:], "", self.rng.random()
+        if draw < 0.2:
+            change_setting(self.server, self.rng)
+        elif draw < 0.55 or not self.model.objects:
+            kind = self.rng.choice([*self.kinds, "sink"])
+            name = f"{kind}{self.count}x"
+            self.kinds[kind].create(name)
+            self.model.objects.append((kind, name))
+        else:
+            kind, name = self.rng.choice(self.model.objects)
+            step = self.rng.choice([*self.kinds[kind].updates, self.kinds[kind].delete])
+            step(name)
+            if step is self.kinds[kind].delete:
+                self.model.objects.remove((kind, name))
+        for row in self.administration(before[0]["sequence"] + 1 if before else 0):
+            if row["action"] == "sinks/delete":
+                self.model.deleted_sinks[name] = self.count
+            if not row["action"].startswith(("compactions/", "audit_events_fmp/", "cluster/signing_key")):
+                self.model.changes.append(Change(row, name, len(self.outputs)))
+
+    def back_up(self) -> None:
+        self.server.run("backup", self.backups, "--keep", "20")
+
+    # Accidents
+
+    def follow(self, *words: object, is_offline: bool = False, code: int | None = 0) -> str:
+        """Runs a command, sometimes after an attempt that is killed."""
+        if self.rng.random() < 0.3:
+            with self.server.spawn(*map(str, words)) as attempt:
+                time.sleep(self.rng.random() * 0.3)
+                attempt.end(signal.SIGKILL)
+        run = self.server.offline if is_offline else self.server.run
+        output: str = run(*map(str, words), code=code).output
+        print(f"$ daybook {shlex.join(map(str, words))}\n{output}")
+        self.outputs.append(output)
+        for names in re.findall(r"has undone: (.*?)\. These", " ".join(output.split())):
+            self.undo(set(names.split(", ")))
+        return output
+
+    def restore(self, *words: object) -> None:
+        self.server.stop()
+        dated = sorted(self.backups.glob("2*"))
+        source = self.rng.choice([self.backups, self.backups, *dated])
+        flags = ["--replace", "--keep-tokens", *["--apply-erasures"] * (self.rng.random() < 0.3)]
+        output = self.follow(*words or ("restore", source, "--data", self.server.data(), *flags), is_offline=True)
+        commands = re.findall(r"^  daybook (recover .*)$", output, re.MULTILINE)
+        assert len(commands) <= 1, "one command recovers all old stores"
+        self.advice = commands
+        self.server.start_all()
+
+    def damage(self) -> None:
+        """Damages a segment that a backup has, perhaps from before its last compaction."""
+        self.back_up()
+        end = max(path.name for path in self.server.files().glob("*.segment*"))
+        self.rng.choice([self.post, self.erase, self.compact])()
+        self.server.until_settled()
+        self.server.stop()
+        older = [path for path in sorted(self.server.files().glob("*.segment")) if path.name[:20] < end[:20]]
+        path = self.rng.choice(older)
+        data = bytearray(path.read_bytes())
+        data[len(data) // 2] ^= 1
+        path.write_bytes(data)
+        output = self.follow("repair", "--data", self.server.data(), is_offline=True, code=None)
+        if advice := re.search(r"run `daybook (restore [^`]*)`", " ".join(output.split())):
+            self.restore(*shlex.split(advice[1]))
+        else:
+            assert "No event is damaged" in output
+            self.server.start_all()
+
+    def recover(self, undoes_erasures: bool) -> None:
+        for command in self.advice:
+            self.follow(*shlex.split(command), *["--without-erasures"] * undoes_erasures)
+            if undoes_erasures:
+                self.undo(set(self.served()))
+            elif self.rng.random() < 0.5:
+                assert "left to recover" in self.follow(*shlex.split(command), "--dry-run")
+                for store in self.server.data().glob("set-aside-*"):
+                    shutil.rmtree(store)
+        if not undoes_erasures:
+            self.advice = []
+
+    def undo(self, names: set[str]) -> None:
+        for name in names & self.model.erased:
+            assert any(re.search(rf"{name}\b", output) for output in self.outputs), f"{name} returned unnamed"
+            self.model.erased.remove(name)
+            self.model.undone.add(name)
+
+    # Checks
+
+    def served(self) -> dict[str, str]:
+        found = self.server.call("POST", "/api/v1/audit_events_fmp/index", {"page.size": 100})
+        return {row["unique_id"]: row["notes"][0] for row in found["data"]["results"]}
+
+    def administration(self, start: int = 0) -> list[Any]:
+        return self.server.replay(f"resource=administration&from={start}")
+
+    def check_events(self) -> None:
+        served = self.served()
+        assert self.model.undone <= set(served), "an erasure that was undone went on deleting"
+        predicted = {name: notes for name, notes in served.items() if name not in self.model.undone}
+        assert predicted == {name: notes for name, (notes, _) in self.model.current.items()}
+        for name in self.model.erased:
+            assert self.server.append([event(name)], self.server.token)[0].get("erased"), f"{name} is not closed"
+
+    def check_changes(self) -> None:
+        kept = {(row["sequence"], row["recorded_at"]) for row in self.administration()}
+        for index, change in enumerate(self.model.changes):
+            action = change.row["action"]
+            if (change.row["sequence"], change.row["recorded_at"]) in kept:
+                continue
+            if action in REPEATED:
+                if all(later.name != change.name for later in self.model.changes[index + 1 :]):
+                    self.check_repeated(action, change.name)
+                continue
+            lines = [line for output in self.outputs[change.outputs :] for line in output.splitlines()]
+            names = (change.name, change.row["subject"])
+            is_named = any(action in line and any(name in line for name in names) for line in lines)
+            assert is_named, f"{action} of {change.name} was lost unnamed"
+
+    def check_repeated(self, action: str, name: str) -> None:
+        noun = {"tokens/revoke": "token", "users/delete": "user"}.get(action, "hold")
+        listed = self.server.run(noun, "list").stdout.splitlines()
+        is_there = any(name in line and "revoked" not in line for line in listed)
+        assert is_there == (noun == "hold"), f"{action} of {name} was not repeated"
+
+    def check_sinks(self) -> None:
+        def have_delivered() -> bool:
+            sinks = self.server.call("GET", "/v1/sinks")["sinks"]
+            return all(sink["state"] == "paused" or not sink.get("oldest_unread_at") for sink in sinks)
+
+        until(have_delivered, TIMEOUT, "the sinks have delivered")
+        for path, number in self.receiver.arrivals:
+            limit = self.model.deleted_sinks.get(path.strip("/"), number)
+            assert number <= limit, f"the deleted sink {path} got post {number}"
