@@ -72,6 +72,7 @@ package enum CompactCommand {
                 damage = CompactionObstacles(status: state.view).damageWarning ?? damage
             }
             return state.isOver(run: run) && !state.isMeasuring(run: run)
+                && !state.isRecordingDrops(run: run)
         }
         let summary = RunSummary(run: run, result, earlierDamage: damage)
         StandardStream.output.write(

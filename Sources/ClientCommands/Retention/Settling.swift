@@ -28,6 +28,14 @@ struct ClusterState {
         return !isUnderWay && oldFiles.areGone
     }
 
+    /// Whether the removal records that follow a completed `drop-damaged` are still being written.
+    /// False while damage keeps them from it.
+    func isRecordingDrops(run: String) -> Bool {
+        let (state, policy, _) = self.run(run)
+        return state == "completed" && policy == CompactionPolicy.dropDamaged.slug
+            && view.retention?.segmentsToRecord ?? 0 > 0 && view.lostEntries.isEmpty
+    }
+
     /// Whether a node is still measuring how the compaction changed its disk usage.
     func isMeasuring(run: String) -> Bool {
         view.nodes.contains {
@@ -63,7 +71,7 @@ struct ClusterState {
     /// A value that changes whenever a compaction or a node's copying of a peer's archive
     /// progresses.
     var progress: [UInt8] {
-        var bytes = view.compaction?.json ?? []
+        var bytes = (view.compaction?.json ?? []) + "\(view.retention?.segmentsToRecord ?? 0)".utf8
         for node in view.nodes {
             node.storage.compaction.appendJSON(to: &bytes)
             node.storage.takeover?.appendJSON(to: &bytes)

@@ -37,7 +37,7 @@ struct StoreAudit {
     private var wrongTimesHere: SequenceList = .init()
     private var wrongDigestsHere: SequenceList = .init()
     private var digests: RecordDigests = .init()
-    private var hasBaseline: Bool
+    private var baseline: BaselineTracking
     /// The newest compaction whose end is in this copy of the log.
     private var lastCompaction: LogIndex = .zero
     /// The recording time of the last event whose time is signed.
@@ -45,7 +45,6 @@ struct StoreAudit {
     private var builder: RootBuilder
     private var leaf: Leaf = .init(hash: SHA256())
     private let times: StoredTimeCheck = .init()
-    private var stateIndex: LogIndex
     /// The sequences that a restore gives up because of damage, in log order.
     var lost: [Range<Sequence>] = []
 
@@ -74,8 +73,8 @@ struct StoreAudit {
     /// `state` is the table of the manifest's last segment.
     init(state: StateTableFile?, of manifest: Manifest?, roots: [TreeRoot], signedSize: UInt64) {
         let retention = StoredRetention(state, clusterID: manifest?.clusterID)
-        hasBaseline = retention.hasBaseline
-        stateIndex = manifest?.lastIndex ?? .zero
+        baseline = BaselineTracking(
+            wasComplete: retention.hasBaseline, at: manifest?.lastIndex ?? .zero)
         stubs = StubAccount(
             signedSize: signedSize, hidden: retention.hidden,
             erasureRounds: retention.erasureRounds)
@@ -114,7 +113,7 @@ struct StoreAudit {
     /// Whether this copy of the log must have a record for the segment's stubs. A backup can hold a
     /// segment that was compacted after the backup's last entry.
     func mustBeRecorded(_ segment: StubAccount.Segment) -> Bool {
-        hasBaseline && !isNewerThanLog(segment)
+        baseline.isComplete && !isNewerThanLog(segment)
     }
 
     private func tampering(_ segment: StubAccount.Segment) -> Finding? {
@@ -271,7 +270,9 @@ struct StoreAudit {
             lastRecordedAt = recordedAt
             nextSequence += 1
         }
-        guard entry.kind == .compactDone || entry.kind == .compactAbandoned else { return }
+        guard
+            entry.kind == .compact || entry.kind == .compactDone || entry.kind == .compactAbandoned
+        else { return }
         try addCompaction(entry, at: offset, in: bytes)
     }
 
@@ -280,6 +281,9 @@ struct StoreAudit {
     ) {
         if record.resource == .administration {
             stubs.add(record, in: bytes, at: sequence, recordedAt: recordedAt)
+            if let removal = RemovalRecord(record, in: bytes, sequence: sequence) {
+                baseline.add(removal)
+            }
             if bytes.copy(record.uniqueID).elementsEqual("backups/finish".utf8),
                 let notes = record.notes,
                 let details = try? JSONAnswer(bytes.copy(notes)),
@@ -296,7 +300,6 @@ struct StoreAudit {
         }
     }
 
-    /// Entries after the state table can end the baseline.
     private mutating func addCompaction(
         _ entry: EntryHeader, at offset: Int, in bytes: Span<UInt8>
     ) throws(EntryDefect) {
@@ -309,12 +312,10 @@ struct StoreAudit {
             remaining -= head.sequenceCount
         }
         var cursor = ByteCursor(start..<end)
-        switch try? ControlPayload(entry.kind, &cursor, bytes) {
-        case .compactDone(let compaction, _, let isRecorded, _):
+        guard let payload = try? ControlPayload(entry.kind, &cursor, bytes) else { return }
+        baseline.add(payload, at: entry.index)
+        if case .compactDone(let compaction, _, _, _) = payload {
             lastCompaction = max(lastCompaction, compaction)
-            if !isRecorded, entry.index > stateIndex { hasBaseline = false }
-        case .compactAbandoned(_, .outputsLost) where entry.index > stateIndex: hasBaseline = false
-        default: break
         }
     }
 }

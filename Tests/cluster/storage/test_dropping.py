@@ -12,6 +12,7 @@ from support.stored_files import flip_stored, plain_bytes
 from support.wire import event
 
 FLAGS = ("--segment-bytes", "131072", "--checkpoint-every-s", "1")
+PLAIN_FLAGS = (*FLAGS, "--uncompressed-segments", "all")
 COUNT = 3_000
 
 
@@ -120,7 +121,7 @@ def test_only_unreadable_entries_go_and_the_store_is_whole_again(cluster, place,
     assert "damaged" not in cluster.run("doctor", code=None).output
 
 
-@pytest.mark.cluster(flags=(*FLAGS, "--uncompressed-segments", "all"))
+@pytest.mark.cluster(flags=PLAIN_FLAGS)
 def test_nothing_goes_while_one_node_has_a_good_copy(cluster):
     fill(cluster)
     damage(cluster, 1, "middle", nodes=(1, 2))
@@ -141,6 +142,85 @@ def test_nothing_goes_while_one_node_has_a_good_copy(cluster):
     assert len(recorded_drops(cluster)) == done["events_dropped"]
 
 
+def fill_segments(cluster, count):
+    """Sealed segments of five events, each in its own entry. A step of a run takes eight of them."""
+    for segment in range(count):
+        for number in range(5):
+            cluster.append([event(f"e{segment}-{number}", application="planox2")])
+        cluster.seal()
+
+
+def segments_to_record(cluster):
+    return cluster.status()["retention"]["segments_to_record"]
+
+
+@pytest.mark.parametrize("serve", [True, False], ids=["one host", "three nodes"])
+def test_waiting_ends_when_the_drops_of_several_steps_are_recorded(start_cluster, serve):
+    cluster = start_cluster(serve=serve, flags=PLAIN_FLAGS)
+    fill_segments(cluster, 12)
+    for place in (1, 10):
+        damage(cluster, place, "middle", nodes=cluster.founders)
+    cluster.run("compact", "--policy", "drop-damaged", "--wait")
+    assert segments_to_record(cluster) == 0
+    for node in cluster.founders:
+        cluster.offline("verify", cluster.data(node))
+        assert "given up" not in cluster.log(node)
+
+
+def damage_beyond_dropping(cluster):
+    """An early segment loses the same entry on all nodes, and a late one another entry on each.
+
+    Returns node 1's late segment, and its intact bytes.
+    """
+    fill_segments(cluster, 12)
+    damage(cluster, 1, "middle", nodes=(1, 2, 3))
+    cluster.stop_all()
+    late = {node: Path(segments(cluster.files(node))[10]) for node in (1, 2, 3)}
+    intact = late[1].read_bytes()
+    for node, path in late.items():
+        flip(path, intact.index(b"e10-%d" % node))
+    cluster.start_all()
+    return late[1], intact
+
+
+def test_drops_that_await_their_record_are_no_edit(start_cluster):
+    cluster = start_cluster(flags=PLAIN_FLAGS)
+    path, intact = damage_beyond_dropping(cluster)
+    # This erasure cannot finish, and holds up the baseline.
+    cluster.run("erase", "e10-0", "--reason", "r")
+    assert "no-majority" in cluster.run("compact", "--policy", "drop-damaged", "--wait", code=1).output
+    assert segments_to_record(cluster) > 0
+    cluster.stop_all()
+    path.write_bytes(intact)
+    assert "this copy has no record of it" in cluster.offline("verify", cluster.data()).output
+
+
+def test_a_baseline_that_failed_on_damage_goes_on_after_the_repair(start_cluster):
+    cluster = start_cluster(flags=PLAIN_FLAGS)
+    path, intact = damage_beyond_dropping(cluster)
+    cluster.run("compact", "--policy", "drop-damaged")
+    until(
+        lambda: sum(cluster.log(node).count("given up") for node in (1, 2, 3)) >= 2,
+        TIMEOUT,
+        "the run and the baseline fail",
+    )
+    assert segments_to_record(cluster) > 0
+    with open(path, "r+b") as file:
+        file.write(intact)
+    until(lambda: segments_to_record(cluster) == 0, TIMEOUT, "the baseline ends")
+
+
+def test_an_erasure_that_failed_on_damage_goes_on_after_the_repair(start_cluster):
+    server = start_cluster(serve=True, flags=PLAIN_FLAGS)
+    fill_segments(server, 3)
+    server.run("backup", server.directory / "backup")
+    damage(server, 1, "end")
+    server.run("erase", "e1-0", "--reason", "r")
+    until(lambda: "given up" in server.log(), TIMEOUT, "the erasure fails")
+    server.offline("repair", "--data", server.data())
+    until(lambda: server.status()["compaction"]["pending_erasures"] == 0, TIMEOUT, "the erasure ends")
+
+
 @pytest.mark.cluster(serve=True, flags=FLAGS)
 def test_the_preview_names_the_holds_that_would_lose_events(cluster):
     fill(cluster)
@@ -157,7 +237,7 @@ def test_the_preview_names_the_holds_that_would_lose_events(cluster):
     assert all(f": {name}\n" in text for name in [*lost, "4711"])
 
 
-@pytest.mark.cluster(flags=(*FLAGS, "--uncompressed-segments", "all"))
+@pytest.mark.cluster(flags=PLAIN_FLAGS)
 def test_a_run_that_waits_for_a_copy_holds_up_no_erasure(cluster):
     fill(cluster)
     damage(cluster, 1, "middle", nodes=(1, 2, 3))

@@ -9,7 +9,8 @@ import SegmentLog
 /// Proposes the entries of compactions, on the leader.
 ///
 /// 1. Without an open step it chooses work: pending erasures (`ErasureScheduler`), then the
-///    baseline, then a run. It proposes COMPACT for some of that work's segments.
+///    baseline, then a run. It proposes COMPACT for some of that work's segments. A run of
+///    `drop-damaged` goes before the baseline.
 /// 2. Every member makes its own outputs, and reports their digests again and again.
 /// 3. If a majority agrees, it proposes COMPACT_DONE, and members swap their files. Otherwise it
 ///    abandons the step.
@@ -36,6 +37,7 @@ struct CompactionLead {
     private var waiting: (compaction: LogIndex, since: Instant)?
     /// After a step of the baseline without a majority, whose failure delays neither erasures nor runs.
     private var baselineRetryAt: Instant = .zero
+    private var damage: KnownDamage = .init()
     private var lostOutputs: LostOutputs = .init()
     private var lateCoverage: LateCoverage = .init()
     private var notices: RemovalNotices = .init()
@@ -59,6 +61,10 @@ struct CompactionLead {
         guard log.serves else { return }
         scheduled.follow(log, &turn)
         erasures.observe(log, now: turn.now)
+        if damage.update(log) {
+            baselineRetryAt = .zero
+            erasures.endDelay()
+        }
         guard proposed <= log.ledger.applied else { return }
         if let kept = lostOutputs.compactionToKeep(reports, log, now: turn.now) {
             erasures.cancelRound()
@@ -70,7 +76,7 @@ struct CompactionLead {
             carryOut(decision, on: open, &log, &turn)
         } else if let newest = log.ledger.retention.newestErasure {
             advanceErasures(newest: newest, &log, &turn)
-        } else if let baseline = log.ledger.pendingBaseline, turn.now >= baselineRetryAt {
+        } else if let baseline = log.ledger.pendingBaseline, mayRecord(log, now: turn.now) {
             if log.hasCompacted, let step = Records.Compaction(next: baseline, log) {
                 proposed = log.propose(.compact(step), &turn)
             }
@@ -174,6 +180,12 @@ struct CompactionLead {
             proposed = log.propose(.compact(step), &turn)
             erasures.proposed(step, at: proposed)
         }
+    }
+
+    /// Whether the baseline may take a step. During `drop-damaged` it would fail on the damage that
+    /// the run has yet to reach, and begin again after each step that drops something.
+    private func mayRecord(_ log: ReplicatedLog, now: Instant) -> Bool {
+        now >= baselineRetryAt && log.ledger.retention.run?.policy != .dropDamaged
     }
 
     private mutating func advanceRun(_ log: inout ReplicatedLog, _ turn: inout Turn) {

@@ -10,8 +10,8 @@ import SegmentLog
 ///    because erasures that share a round share its two SEALs.
 /// 2. It begins a round for the erasures so far, which asks for SEALs and then for steps.
 /// 3. After a round a run takes one step, and more while the next round has to wait.
-/// 4. A round without a majority is tried again after a delay, when a run has ended, or when the
-///    members have more room.
+/// 4. A round without a majority is tried again after a delay, when a run has ended, when the
+///    members have more room, or when damage has gone.
 ///
 /// Nothing here is in the log, so a new leader begins the round again.
 struct ErasureScheduler {
@@ -99,6 +99,9 @@ struct ErasureScheduler {
         (retryAt, round) = (time, nil)
         failure = (log.commonFreeBytes(now: now), log.ledger.retention.lastResult)
     }
+
+    /// Call when a segment is no longer damaged: a round may have failed on it.
+    mutating func endDelay() { retryAt = .zero }
 
     /// Whether a round could begin while this step of a run waits for the repair of an input. The
     /// peer that has a good copy may be down for long.
