@@ -22,10 +22,14 @@ struct DamageAdvice {
     private let files: SegmentFiles
     private let setup: StoredSetup?
     private let isInUse: Bool
+    /// A backup that the user has named, which need not be on record.
+    private let given: OpenedBackup?
 
-    init(_ directory: StoreDirectory, _ checks: FileChecks, _ setup: StoredSetup?, isInUse: Bool)
-        throws(DiskError)
-    {
+    init(
+        _ directory: StoreDirectory, _ checks: FileChecks, _ setup: StoredSetup?, isInUse: Bool,
+        given: OpenedBackup?
+    ) throws(DiskError) {
+        self.given = given
         self.directory = directory
         self.checks = checks
         self.setup = setup
@@ -65,12 +69,14 @@ struct DamageAdvice {
         let name =
             own.contains { $0.file == FileName.identity } ? "identity-missing" : "files-damaged"
         let advice: (meaning: String, command: String)
+        var notes: [StoreProblem] = []
         if members.count > 1
             || members.isEmpty && (directory.serveRoot == nil || directory.memberRoot != nil)
         {
             if own.isEmpty, shared.isEmpty { return forMemberGenesis(problem) + minor }
             let peers = PeerAdvice(directory: directory, members: members)
             advice = own.isEmpty && !isEdited ? peers.fetch(isAtStart: !opens) : peers.rejoin
+            if own.isEmpty, !isEdited { notes = forSharedDamage(shared, members) }
         } else {
             advice = preferringRepair(
                 to: withoutPeers(shared, canRun: own.isEmpty && genesis == nil, members.first))
@@ -79,7 +85,7 @@ struct DamageAdvice {
         return [
             StoreProblem(
                 .failure, name: name, problem, meaning: advice.meaning, command: advice.command)
-        ]
+        ] + notes
     }
 
     /// False if recovery is known to stop.
@@ -221,6 +227,24 @@ struct DamageAdvice {
         return ("\(loss.summary).", " --drop-damaged")
     }
 
+    private func forSharedDamage(_ reports: [FileReport], _ members: [Member]) -> [StoreProblem] {
+        guard reports.contains(where: { files.segment(named: $0.file)?.isArchived == true }),
+            loss?.flag != "",
+            let repair = try? BackupRepair(directory, damaged: checks.damaged, setup)
+        else { return [] }
+        let advice = SharedDamageAdvice(
+            directory: directory, members: members, repair: repair, earlier: earlierBackup(repair))
+        return [advice.problem]
+    }
+
+    /// A backup from before the damaged segment was rewritten: one on record, or else the given one.
+    private func earlierBackup(_ recorded: BackupRepair) -> String? {
+        guard recorded.earlier == nil, let given else { return recorded.earlier }
+        let repair = try? BackupRepair(
+            directory, damaged: checks.damaged, setup, given: given.directory.path)
+        return repair?.earlier.map { given.directory.tar ?? $0 }
+    }
+
     /// No command gives events up while a backup has them, or may.
     private func preferringRepair(
         to last: (meaning: String, command: String)
@@ -234,7 +258,7 @@ struct DamageAdvice {
                     + (loss?.flag.isEmpty == false ? ", unlike drop-damaged." : "."), repairCommand
             )
         }
-        if let backup = repair.earlier, let loss, !loss.flag.isEmpty {
+        if let backup = earlierBackup(repair), let loss, !loss.flag.isEmpty {
             let restore = Self.replacement(of: directory.serveRoot ?? directory.home, from: backup)
             return (
                 "\(loss.text) A backup from before the file's last compaction or erasure has its events under "

@@ -35,18 +35,24 @@ package struct StoreInspection {
     /// The command that reads what a quick inspection left out; nil if that read everything.
     package private(set) var unreadHint: String?
     let isInUse: Bool
+    private let backup: OpenedBackup?
 
     var fails: Bool { problems.contains { $0.severity >= .failure } }
 
-    package init(_ directory: StoreDirectory, _ depth: Depth) throws(CommandFailure) {
-        try self.init(directory, depth, trusted: nil) { _ in }
+    /// `backup`: one that the advice considers beside those on record.
+    package init(_ directory: StoreDirectory, _ depth: Depth, backup: OpenedBackup? = nil)
+        throws(CommandFailure)
+    {
+        try self.init(directory, depth, trusted: nil, backup: backup) { _ in }
     }
 
     /// `trusted`: the root of the caller's own checkpoint. `report` is shown every file that is read.
     init(
         _ directory: StoreDirectory, _ depth: Depth, trusted: TreeRoot?,
+        backup: OpenedBackup? = nil,
         report: (FileReport) -> Void
     ) throws(CommandFailure) {
+        self.backup = backup
         isInUse = directory.isInUse
         let host = try HostChecks(directory, isInUse: isInUse)
         problems = host.problems
@@ -101,7 +107,8 @@ package struct StoreInspection {
             (readsLog
                 ? StoredSetup(readingLogOn: directory.disk, isNode: !directory.isBackup) : nil)
             ?? StoredSetup(readingStateOn: directory.disk)
-        problems += try DamageAdvice(directory, files, setup, isInUse: isInUse).problems()
+        problems += try DamageAdvice(directory, files, setup, isInUse: isInUse, given: backup)
+            .problems()
         problems += setup.map(keys.unreadableSecrets) ?? []
     }
 }

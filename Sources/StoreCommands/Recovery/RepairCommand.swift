@@ -39,7 +39,7 @@ package enum RepairCommand {
         }
         let backup = try arguments.value("from").map { try OpenedBackup($0) }
         defer { backup?.close() }
-        var inspection = try StoreInspection(directory, .full)
+        var inspection = try StoreInspection(directory, .full, backup: backup)
         let damaged = try inspection.requireFiles().damaged
         var count = 0
         do {
@@ -53,7 +53,7 @@ package enum RepairCommand {
             }
         } catch let error as DiskError { throw directory.failure(error) }
         if count > 0 {
-            inspection = try StoreInspection(directory, .full)
+            inspection = try StoreInspection(directory, .full, backup: backup)
         } else if inspection.fails {
             say(
                 "Nothing was changed: \(backup?.name ?? "no backup at hand") has \(backup == nil ? "" : "none of ")what is missing."
