@@ -24,6 +24,8 @@ package struct ClosedLog {
 
     package var manifest: Manifest { source.manifest }
     package var segments: [SegmentFile] { source.files }
+    /// Whether the log's rules let a restore compress its segments.
+    var compressesSegments: Bool { ledger.rules.version >= .v4 }
     /// The digest of the state behind the last segment.
     var stateDigest: Digest { manifest.segments.last?.stateTable ?? .zero }
 

@@ -75,7 +75,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 open = try cut(bytes, file, descriptor, at: until)
             } else {
                 try write(bytes, to: descriptor.file)
-                if log.ledger.rules.version >= .v4 { try compress(descriptor) }
+                if log.compressesSegments { try compress(descriptor) }
                 manifest.append(descriptor, runs: runs(of: descriptor, in: parent))
             }
         }

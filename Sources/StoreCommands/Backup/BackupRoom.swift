@@ -5,7 +5,7 @@ import Linux
 import Records
 import SegmentLog
 
-/// The room that a backup needs, and the room that it may take.
+/// The room that a backup needs, and the room that it may take. `RestoreRoom` measures with it too.
 ///
 /// The need is an estimate, because segments are compressed as they arrive. So each write checks
 /// `reservedBytes` again, which also covers a disk that another program fills meanwhile.
@@ -117,9 +117,11 @@ struct BackupRoom {
         ((error as? DiskError)?.code ?? (error as? SystemError)?.code) == DiskError.noSpace
     }
 
-    func failure(needing needed: UInt64, advice: String = "use a larger disk") -> CommandFailure {
+    func failure(
+        of work: String = "a backup", needing needed: UInt64, advice: String = "use a larger disk"
+    ) -> CommandFailure {
         func text(_ bytes: UInt64) -> String { ByteText.text(Int(clamping: bytes)) }
-        let start = "No space left for a backup in \(disk.path)"
+        let start = "No space left for \(work) in \(disk.path)"
         guard let free = freeBytes else {
             return CommandFailure(.local, "\(start). Free some there, or \(advice)")
         }

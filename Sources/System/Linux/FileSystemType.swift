@@ -28,6 +28,13 @@ package struct FileSystemType: Sendable, CustomStringConvertible {
         return "\(device)-\(String(status.f_fsid, radix: 16))"
     }
 
+    /// Free bytes that only root may write on the file system of `path`.
+    package static func rootReserveBytes(of path: String) -> UInt64 {
+        var status = statvfs()
+        guard unsafe statvfs(path, &status) == 0, status.f_bfree > status.f_bavail else { return 0 }
+        return UInt64(status.f_bfree - status.f_bavail) &* UInt64(status.f_frsize)
+    }
+
     /// Whether overwriting needs new blocks, so that writing zeros ahead reserves nothing.
     package var isCopyOnWrite: Bool { ["btrfs", "zfs", "bcachefs"].contains(description) }
 }

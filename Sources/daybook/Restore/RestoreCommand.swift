@@ -148,7 +148,7 @@ enum RestoreCommand {
     ) throws -> (Restored, Genesis) {
         let genesisPath = arguments.value("genesis") ?? data + "/genesis"
         let target = try create(data)
-        let file = try founding(arguments, data)
+        let file = try founding(arguments, data, leftover: source.leftover)
         guard file.genesis.members.contains(where: { $0.id == node }) else {
             throw CommandFailure(
                 .local,
@@ -223,7 +223,7 @@ enum RestoreCommand {
 
     /// The genesis of the new cluster, which is made with its token unless a flag names one.
     private static func founding(
-        _ arguments: Arguments, _ data: String
+        _ arguments: Arguments, _ data: String, leftover: String
     ) throws -> GenesisFile {
         if let path = arguments.value("genesis") { return try GenesisFile(reading: path) }
         let members =
@@ -240,7 +240,7 @@ enum RestoreCommand {
                 members, genesis: genesis, token: token, restore: restore)
             return try GenesisFile(entry, restore: restore)
         } catch let error as SystemError {
-            throw CommandFailure(.local, "\(error)" + RestoreSource.incomplete(data))
+            throw CommandFailure(.local, "\(error)" + RestoreSource.incomplete(leftover))
         }
     }
 

@@ -21,8 +21,9 @@ final class RestoreSource {
     /// The changes that keep the new store from sending to receivers which were dropped since.
     private(set) var stops: [OutboundStop]
     private let path: String
-    /// The directory that the command makes.
-    private let output: String
+    /// The directory that a failure leaves behind; empty if the command removes it.
+    let leftover: String
+    private let room: RestoreRoom
     private let backup: OpenedBackup
     private let until: UInt64?
     private var keepsTokens: Bool
@@ -38,8 +39,9 @@ final class RestoreSource {
         throws
     {
         let until: UInt64? = try arguments.number("until", in: 0...(.max >> 2))
-        let backup = try OpenedBackup(
-            path, unpackingIn: Self.existingDirectory(above: output))
+        let parent = Self.existingDirectory(above: output)
+        let room = RestoreRoom(output: output, in: parent, replacing: replacement?.root)
+        let backup = try room.open(path, unpackingIn: parent)
         var isOpen: Bool = false
         defer { if !isOpen { backup.close() } }
         let node: String? = Self.lostNode(backup.directory)
@@ -52,6 +54,8 @@ final class RestoreSource {
             if let until { try RestorePoint.validate(Sequence(until), on: disk) }
             if !dropsDamaged { try DamagedSource.refuse(disk, isNode: node != nil, until: until) }
         } catch { throw Self.failure(error, path, "", output: "") }
+        try room.require(for: backup.directory, until: until)
+        self.room = room
         self.dropsDamaged = dropsDamaged
         let replaced = replacement?.oldStores(beside: backup.directory) ?? []
         otherBackups = backup.otherBackups
@@ -61,7 +65,7 @@ final class RestoreSource {
             backup, oldLogs: replaced.map(\.disk.path), undone: decisions.undoneErasures, arguments)
         isOpen = true
         self.path = path
-        self.output = output
+        leftover = replacement == nil ? output : ""
         self.backup = backup
         self.until = until
         self.lock = lock
@@ -112,7 +116,7 @@ final class RestoreSource {
         do throws(RestorationFailure) {
             restored = try restoration.run { progress.add($0) }
         } catch { throw failure(error, writing: target) }
-        try Self.describe(restored.manifest, on: target, target.path)
+        try describe(restored.manifest, on: target, target.path)
         return restored
     }
 
@@ -165,7 +169,7 @@ final class RestoreSource {
     }
 
     /// Writes the places of all segments.
-    private static func describe(
+    private func describe(
         _ manifest: Manifest, on disk: DirectoryDisk, _ path: String
     ) throws(CommandFailure) {
         // The index is built by the first start.
@@ -176,6 +180,9 @@ final class RestoreSource {
             do throws(ReadFailure) {
                 _ = try maintainer.perform(.describe(segment, after: before))
             } catch {
+                if case .disk(let cause) = error, error.isNoSpace {
+                    throw failure(.target(cause), writing: disk)
+                }
                 throw CommandFailure(
                     .local, "\(path)/\(segment.file) cannot be read back: \(error)")
             }
@@ -186,11 +193,15 @@ final class RestoreSource {
     // MARK: Errors
 
     func failure(_ error: RestorationFailure, writing target: DirectoryDisk) -> CommandFailure {
-        Self.failure(error, path, target.path, output: output)
+        if case .target(let cause) = error, cause.code == DiskError.noSpace {
+            let text = room.exhaustion(by: directory, until: until)
+            return CommandFailure(.local, text + Self.incomplete(leftover))
+        }
+        return Self.failure(error, path, target.path, output: leftover)
     }
 
     static func incomplete(_ data: String) -> String {
-        ". \(data) is incomplete and cannot be started: remove it"
+        data.isEmpty ? "" : ". \(data) is incomplete and cannot be started: remove it"
     }
 
     private static func failure(
@@ -199,7 +210,7 @@ final class RestoreSource {
         func system(_ error: DiskError, _ path: String) -> String {
             "\(SystemError(call: "\(error.operation) \(path)/\(error.file)", code: error.code))"
         }
-        let incomplete = output.isEmpty ? "" : incomplete(output)
+        let incomplete = incomplete(output)
         return switch failure {
         case .source(let error): CommandFailure(.local, system(error, backup) + incomplete)
         case .target(let error): CommandFailure(.local, system(error, data) + incomplete)

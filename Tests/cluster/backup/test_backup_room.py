@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from support.dated_backups import clock_after, dated, night, post_event, recorded
-from support.files import small_disk
+from support.files import leave_free, small_disk
 
 KIB = 1024
 
@@ -18,12 +18,6 @@ def disk():
         if path is None:
             pytest.skip("this user may not mount file systems")
         yield Path(path)
-
-
-def leave_free(disk, count):
-    (disk / "filler").unlink(missing_ok=True)
-    with open(disk / "filler", "wb") as file:
-        os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(disk).free - count)
 
 
 def post_noise(box, count):

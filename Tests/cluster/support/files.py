@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import shutil
 import subprocess
 import tempfile
 
@@ -83,3 +84,10 @@ def small_disk():
         if mounted:
             subprocess.run(["umount", path], check=True)
         os.rmdir(path)
+
+
+def leave_free(disk, count):
+    """Fills a small disk but for `count` bytes."""
+    (disk / "filler").unlink(missing_ok=True)
+    with open(disk / "filler", "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(disk).free - count)
