@@ -3,10 +3,10 @@
 import random
 
 import pytest
-from stories import PathReceiver, Story
 from support.amounts import sample_begin, scaled
 from support.cluster import Cluster
 from support.ports import allocate
+from support.restore_stories import PathReceiver, Story
 
 FLAGS = ("--uncompressed-segments", "all", "--sink-allow", "127.0.0.1")
 

@@ -327,6 +327,12 @@ enum AccessCases {
             route: "POST /v1/compactions", meaning: "begin a run", body: "{\"policy\":\"latest\"}"),
         AccessCase(route: "GET /v1/compactions"),
         AccessCase(route: "POST /v1/compactions/stop"),
+        AccessCase(
+            route: "POST /v1/cluster/recoveries",
+            body: #"{"from":1,"until":2,"recorded_until":"2026-11-02T06:00:00Z"}"#),
+        AccessCase(
+            route: "POST /v1/erasures/marks",
+            body: #"{"marks":["\#(String(repeating: "ab", count: 32))"],"until":1,"reason":"r"}"#),
         AccessCase(route: "GET /v1/retention"),
         AccessCase(
             route: "POST /v1/retention", body: "{\"policy\":\"latest\",\"every_seconds\":60}"),

@@ -77,10 +77,15 @@ def test_the_printed_steps_join_the_histories(server, seed):
     back_up(server)
     for _ in range(1 + seed % 2):
         history.go_on(25)
-        _, commands = replace(server, *rng.choice([(), ("--apply-erasures",)]))
+        said, commands = replace(server, *rng.choice([(), ("--apply-erasures",)]))
     history.go_on(12)
     for command in rng.sample(commands, len(commands)):
         server.run(*command)
+    for names in re.findall(r"has undone: (.*?)\. These", " ".join(said.split())):
+        for name in names.split(", "):
+            server.run("hold", "delete", name, code=None)
+            history.held.discard(name)
+            server.run("erase", name, "--reason", "request")
     history.assert_whole()
     before = server.replay()
     for command in commands:
@@ -137,7 +142,7 @@ def test_runs_keep_their_stops_moments_and_owners(server):
     assert server.append([event("zone", notes=["corrected"])], server.token)[0]["revision"] == 2
 
 
-def test_a_mistaken_erasure_can_stay_undone_and_a_second_restore_still_knows_it(server):
+def test_a_mistaken_erasure_stays_undone_until_its_store_is_named(server):
     server.append([event("erased")], server.token)
     back_up(server)
     server.run("erase", "erased", "--reason", "request", "--wait")
@@ -145,9 +150,23 @@ def test_a_mistaken_erasure_can_stay_undone_and_a_second_restore_still_knows_it(
     said, (command,) = replace(server)
     assert "readable again: erased." in said
     server.run(*command, "--without-erasures")
-    assert current(server).keys() == {"erased", "newer"}
-    said, _ = replace(server, "--apply-erasures")
-    assert "1 erasure" in said and "1 event that the present store has erased" in said and not current(server)
+    assert "has undone: erased." in server.run(*command).stdout
+    server.append([event("erased", notes=["corrected"])], server.token)
+    said, (command,) = replace(server, "--apply-erasures")
+    assert "has undone: erased." in said
+    server.run(*command)
+    assert current(server) == {"erased": ["corrected"], "newer": None}
+    server.run("recover", min(server.data().glob("set-aside-*")))
+    assert current(server).keys() == {"newer"}
+
+
+def test_an_erasure_is_applied_by_a_second_restore_before_the_first_was_used(server):
+    server.append([event("erased")], server.token)
+    back_up(server)
+    server.run("erase", "erased", "--reason", "request", "--wait")
+    assert "restore again with --apply-erasures" in " ".join(replace(server)[0].split())
+    replace(server, "--apply-erasures")
+    assert not current(server)
 
 
 def test_a_rehearsal_neither_replaces_a_real_store_nor_passes_anything_on(server):

@@ -155,6 +155,5 @@ class TestLossOfTheMainSite:
         data = site.host(ADDRESSES["new1"]) / "var/lib/daybook"
         (site.desk / "new-data").symlink_to(data)
         block = replaced(step(site, "daybook recover"), {"/var/lib/daybook --token-file /var/lib/daybook/": "new-data --token-file new-setup/"})
-        for host in ("db1", "db2"):
-            site.run("rm -rf old-node\n" + block.replace("db1", host))
+        site.run(block)
         expect_events(site, "new1", ["first", "copied", "later", "stranded", "astray"], "new-setup", erased="first-7")

@@ -35,7 +35,7 @@ OF_THE_CLUSTER = (
     | {"GET /v1/compactions"}
     | operations("PUT /v1/", "sso mail")
     | operations("DELETE /v1/", "sso mail retention")
-    | operations("POST /v1/", "sso/test mail/test compactions compactions/stop retention")
+    | operations("POST /v1/", "sso/test mail/test compactions compactions/stop retention cluster/recoveries erasures/marks")
     | operations("POST /v1/cluster/", "settings transfer upgrade seal backups backups/retire anchor")
     | operations("POST /v1/cluster/", "invitations members members/move members/promote members/remove")
 )

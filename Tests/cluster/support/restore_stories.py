@@ -13,10 +13,11 @@ from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler
 from typing import Any
 
-from story_changes import change_setting, kinds
+from read_segments import load_manifest
 from support.cluster import TIMEOUT, Cluster
 from support.harness import until
 from support.receivers import Receiver
+from support.story_changes import change_setting, kinds
 from support.wire import event
 
 # The changes whose effect `recover` repeats, with the check of that effect in `Story.check_repeated`.
@@ -173,12 +174,13 @@ class Story:
     def damage(self) -> None:
         """Damages a segment that a backup has, perhaps from before its last compaction."""
         self.back_up()
-        end = max(path.name for path in self.server.files().glob("*.segment*"))
+        self.server.until_settled()
+        end = load_manifest(self.server.files()).segments[-1].last_index
         self.rng.choice([self.post, self.erase, self.compact])()
         self.server.until_settled()
         self.server.stop()
-        older = [path for path in sorted(self.server.files().glob("*.segment")) if path.name[:20] < end[:20]]
-        path = self.rng.choice(older)
+        segments = load_manifest(self.server.files()).segments
+        path = self.server.files() / self.rng.choice([one.file for one in segments if one.last_index <= end])
         data = bytearray(path.read_bytes())
         data[len(data) // 2] ^= 1
         path.write_bytes(data)
@@ -241,7 +243,7 @@ class Story:
 
     def check_repeated(self, action: str, name: str) -> None:
         noun = {"tokens/revoke": "token", "users/delete": "user"}.get(action, "hold")
-        listed = self.server.run(noun, "list").stdout.splitlines()
+        listed = self.server.run(noun, "list", *["--cases"] * action.startswith("case")).stdout.splitlines()
         is_there = any(name in line and "revoked" not in line for line in listed)
         assert is_there == (noun == "hold"), f"{action} of {name} was not repeated"
 
