@@ -77,7 +77,9 @@ enum RecoverCommand {
                 try reading { try recovery.postDisplaced(plan.difference.events) }
                 StandardStream.output.write(try reading(plan.remarks))
             }
-            try recovery.record(plan.difference.events.record(skipsErasures: skipsErasures))
+            try recovery.record(
+                plan.difference.events.record(
+                    through: Sequence(recovery.end), skipsErasures: skipsErasures))
         } catch {
             let failure = (error as? ServiceRefusal)?.failure ?? error as? CommandFailure
             throw CommandFailure(

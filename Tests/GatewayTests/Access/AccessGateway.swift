@@ -42,7 +42,9 @@ struct AccessGateway {
         var copy = self
         if access.route.contains("/v1/targets") { copy.storeTargets() }
         if access.route.contains("/v1/mail") { copy.gateway.core.state.logRules = .v6 }
-        if ["*/reset", "/compactions/stop", "/erasures/marks"].contains(where: access.route.hasSuffix) {
+        if ["*/reset", "/compactions/stop", "/erasures/marks"].contains(
+            where: access.route.hasSuffix)
+        {
             copy.gateway.core.state.logRules = .v8
         }
         if InvitationAccessCases.all.contains(where: { $0.route == access.route }) {

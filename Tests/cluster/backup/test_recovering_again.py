@@ -179,3 +179,16 @@ def test_a_dropped_receiver_gets_nothing_until_the_administrator_says_so(server,
         server.run("sink", "resume", "vendor")
         server.run("recover", server.data())
         until(lambda: "secret" in str(receiver.taken), TIMEOUT, "the resumed sink delivers")
+
+
+@pytest.mark.parametrize("keeps_newer_store", [False, True])
+def test_a_recovery_whose_stores_are_partly_deleted_keeps_its_order(server, keeps_newer_store):
+    first = back_up(server)
+    post(server, "pay", "older")
+    replace(server)
+    post(server, "pay", "newer")
+    second = back_up(server)
+    server.run(*replace(server, source=first if keeps_newer_store else second)[1])
+    shutil.rmtree(min(server.data().glob("set-aside-*")))
+    server.run(*replace(server, source=first if keeps_newer_store else second)[1])
+    assert current(server) == {"pay": ["newer"]}

@@ -243,8 +243,9 @@ class Story:
 
     def check_repeated(self, action: str, name: str) -> None:
         noun = {"tokens/revoke": "token", "users/delete": "user"}.get(action, "hold")
-        listed = self.server.run(noun, "list", *["--cases"] * action.startswith("case")).stdout.splitlines()
-        is_there = any(name in line and "revoked" not in line for line in listed)
+        listed = self.server.run(noun, "list", "--json", *["--cases"] * action.startswith("case")).stdout
+        rows = re.findall(r"\{[^{}]*\}", listed)
+        is_there = any(name in row and "revoked_at" not in row for row in rows)
         assert is_there == (noun == "hold"), f"{action} of {name} was not repeated"
 
     def check_sinks(self) -> None:

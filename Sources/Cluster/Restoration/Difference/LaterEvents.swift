@@ -108,6 +108,7 @@ package struct LaterEvents<Source: Disk> {
             }
             // A recovered revision is as old as its store, which may be deleted by now.
             if entry.marks.contains(.quiet), let recovery = store.recovery(of: sequence) {
+                entry.marks.insert(.recovered)
                 let last = Timestamp(microseconds: .max)
                 entry.moment = Moment(
                     raised: recovery.historyEnd, recorded: last, sequence: sequence)
@@ -204,11 +205,11 @@ package struct LaterEvents<Source: Disk> {
         allWriters.filter { $0.count > 0 }.sorted { ($1.count, $0.id) < ($0.count, $1.id) }
     }
 
-    /// The record of the recovered revisions that have none yet.
-    package func record(skipsErasures: Bool) -> RecoveryRecord {
+    /// The record of the recovered revisions that have none yet. `end` follows the last one that was posted.
+    package func record(through end: Sequence, skipsErasures: Bool) -> RecoveryRecord {
         let ends = history.oldIndices.filter { isRecovered[$0] }.map { history.stores[$0].end }
         var record = RecoveryRecord(
-            sequences: unrecorded.map { $0.lowerBound..<$0.upperBound.advanced(by: 1) }
+            sequences: unrecorded.map { $0.lowerBound..<max($0.upperBound.advanced(by: 1), end) }
                 ?? .zero ..< .zero,
             historyEnd: ends.max() ?? .absent, skipsErasures: skipsErasures)
         record.writers = writers.map { .init(id: $0.id, revisions: $0.count) }

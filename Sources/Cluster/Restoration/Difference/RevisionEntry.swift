@@ -11,6 +11,8 @@ struct RevisionEntry {
         /// A recovery may have written it: it raised no alerts, or is compacted and does not say.
         static let quiet: Self = .init(rawValue: 4)
         static let compacted: Self = .init(rawValue: 8)
+        /// A recorded recovery wrote it, and its moment is the end of the stores that were recovered.
+        static let recovered: Self = .init(rawValue: 16)
     }
 
     /// The hash of the unique_id.
@@ -103,15 +105,22 @@ struct EventComparison {
                 current = entry
             }
         }
-        var seen: Set<UInt64> = []
-        for entry in entries {
-            let isFirst = seen.insert(entry.content).inserted
+        let superseded = Self.superseded(in: entries)
+        var (seen, passed) = (Set<UInt64>(), Set<UInt64>())
+        for (index, entry) in zip(entries.indices, entries) {
+            let place = Place(content: entry.content, store: entry.store)
             // A writer returns to earlier content on purpose only in a store that has it.
-            let isReturn = !entry.marks.contains(.quiet) && follows(entry.content, entry, forks)
-            if firsts[Place(content: entry.content, store: entry.store)] == nil {
-                firsts[Place(content: entry.content, store: entry.store)] = entry
+            let isReturn =
+                !entry.marks.contains(.quiet)
+                && (firsts[place] != nil || follows(entry.content, entry, forks))
+            if firsts[place] == nil { firsts[place] = entry }
+            guard !superseded.contains(index) else {
+                passed.insert(entry.content)
+                continue
             }
-            guard isFirst || isReturn, available.contains(entry.content), !isLate(entry, forks)
+            let isCopy = passed.contains(entry.content) && !entry.marks.contains(.recovered)
+            guard seen.insert(entry.content).inserted && !isCopy || isReturn,
+                available.contains(entry.content), !isLate(entry, forks)
             else { continue }
             newest = entry
         }
@@ -121,6 +130,19 @@ struct EventComparison {
     }
 
     func copy(of content: UInt64) -> RevisionEntry? { firsts[Place(content: content, store: 0)] }
+
+    /// The offsets of the revisions after which the same recovery wrote another. It ended with the right one.
+    private static func superseded(in entries: ArraySlice<RevisionEntry>) -> Set<Int> {
+        var (found, last) = (Set<Int>(), [UInt16: Int]())
+        for index in entries.indices
+        where entries[index].marks.intersection([.recovered, .lateStart]) == .recovered {
+            guard let before = last.updateValue(index, forKey: entries[index].store),
+                entries[before].moment.raised == entries[index].moment.raised
+            else { continue }
+            found.insert(before)
+        }
+        return found
+    }
 
     /// Gives compacted revisions the content of a readable one with the same digest.
     private static func identifyStubs(_ entries: inout ArraySlice<RevisionEntry>) {
