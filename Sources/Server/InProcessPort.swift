@@ -13,14 +13,13 @@ final class InProcessPort: Sendable {
         /// The members at the end of the node's log. After a start its status has those of the last
         /// seal, until a leader is elected.
         var newest: (index: LogIndex, members: [NodeStatus.Member])?
-        /// Set while the node opens no connections, because no member has reached it.
+        /// Set during the node's `StartSilence`.
         var silentSince: Instant?
     }
 
     let facts: Locked<Facts> = .init(Facts())
-    /// Whether the node may connect to its peers. Members connect to the address in the log, so a
-    /// copy of the host's disk on another machine is never reached, and never speaks for the original.
-    let maySpeak: Atomic<Bool> = .init(false)
+    /// Set while the gateway knows that a peer hears the original of this silent node.
+    let isCopy: Atomic<Bool> = .init(false)
     let node: NodeID
     /// The node's ends, until it accepts them.
     let waiting: Mailbox<GatewayLoops.HandedSocket>

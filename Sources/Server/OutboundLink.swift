@@ -81,6 +81,11 @@ final class OutboundLink {
         if case .waiting(let until) = state { until <= now } else { false }
     }
 
+    /// Ends the pause before the next attempt, because the peer is known to run.
+    func hasten(now: Instant) {
+        if case .waiting = state { state = .waiting(until: now) }
+    }
+
     /// The open connection, if messages can be sent.
     var connection: FrameConnection? {
         if case .open(let connection) = state { connection } else { nil }

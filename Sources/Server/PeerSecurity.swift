@@ -73,11 +73,16 @@ package enum PeerSecurity: Sendable {
 
     /// Why the holder of the certificate at the other end is not who `hello` says; nil when it is.
     func objection(_ socket: borrowing StreamSocket, to hello: Handshake) -> String? {
+        objection(socket, as: hello.role, hello.node)
+    }
+
+    func objection(_ socket: borrowing StreamSocket, as role: PeerRole, _ node: NodeID?) -> String?
+    {
         guard case .mutual = self else { return nil }
         guard let name = socket.certifiedName else { return "it shows no certificate" }
         let isRight =
-            switch hello.role {
-            case .node: hello.node.map { name == Self.name(of: $0) } ?? false
+            switch role {
+            case .node: node.map { name == Self.name(of: $0) } ?? false
             case .gateway: name.hasPrefix(Self.gatewayPrefix)
             }
         return isRight ? nil : "its certificate belongs to \"\(name)\""

@@ -219,6 +219,38 @@ import Testing
         }
     }
 
+    @Test func `a knock is no member's hello, and an ordinary hello is no knock`() throws {
+        let knock = Knock(from: NodeID(2), to: NodeID(3))
+        let cluster = Identifier(high: 1, low: 2)
+        let payload = Sample.written {
+            knock.hello(in: cluster, versions: PeerVersion.spoken).append(to: &$0)
+        }
+        let hello = try Handshake(0..<payload.count, payload.span)
+        #expect(Knock(hello) == knock)
+        let receiver = Handshake(
+            role: .node, clusterID: cluster, node: NodeID(3), incarnation: cluster)
+        #expect(receiver.objection(to: hello) == HandshakeRefusal.withoutID)
+        #expect(Knock(receiver) == nil)
+        for ids in [Identifier(high: 0, low: 3), Identifier(high: 2, low: .max)] {
+            #expect(
+                Knock(Handshake(role: .node, clusterID: cluster, node: nil, incarnation: ids))
+                    == nil)
+        }
+    }
+
+    @Test func `only a new gateway gets the condition of a node's host`() throws {
+        var status = NodeStatus(node: NodeID(1))
+        status.host.agreedTime = Timestamp(microseconds: 5)
+        status.host.oldHosts = [
+            .init(address: "10.0.0.1", node: NodeID(2)), .init(address: "::1", node: nil),
+        ]
+        (status.host.disabledUnit, status.host.unresolvedAddresses) = ("daybook-node", ["db2:7401"])
+        for (version, expected) in [(PeerVersion.v9, HostCondition()), (.v10, status.host)] {
+            let payload = Sample.written { status.append(to: &$0, speaking: version) }
+            #expect(try NodeStatus(0..<payload.count, payload.span).host == expected)
+        }
+    }
+
     @Test func `a node says in its hello what it has on disk`() throws {
         let claim = Handshake.Claim(
             term: Term(7), last: LogPosition(term: Term(6), index: LogIndex(99)))

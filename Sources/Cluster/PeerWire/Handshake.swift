@@ -101,7 +101,7 @@ package struct Handshake: Equatable, Sendable {
         if let reason = objection(to: other.versions, of: other) { return reason }
         // The id of this one is not told: without certificates it is all that lets anybody in.
         if other.clusterID != clusterID { return "the two are of different clusters" }
-        if other.role == .node, other.node == nil { return "a node without an id" }
+        if other.role == .node, other.node == nil { return HandshakeRefusal.withoutID }
         if let node = other.node, node == self.node { return "node id \(node) is mine" }
         return nil
     }
@@ -144,7 +144,14 @@ package struct HandshakeRefusal: Equatable, Sendable {
         case otherDisk = 2
         /// Its disk went back to an earlier state.
         case wentBack = 3
+        /// The answer to a `Knock`: this node connects to the sender's address.
+        case callsBack = 4
+        /// The answer to a `Knock`: this node will not connect to the sender.
+        case noAddress = 5
     }
+
+    /// The reason with which releases up to 0.6.0 refuse a `Knock`.
+    package static let withoutID: String = "a node without an id"
 
     package let code: Code
     /// A sentence for people.
@@ -153,6 +160,10 @@ package struct HandshakeRefusal: Equatable, Sendable {
     package init(_ code: Code, _ reason: String) {
         self.code = code
         self.reason = reason
+    }
+
+    package var answersKnock: Bool {
+        code == .callsBack || code == .noAddress || reason == Self.withoutID
     }
 
     /// Reads what can be read.

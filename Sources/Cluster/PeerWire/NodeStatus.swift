@@ -115,6 +115,9 @@ package struct NodeStatus: Equatable, Sendable {
     /// that does not serve.
     package var readerCount: Int = 1
 
+    // From `PeerVersion.v10` on.
+    package var host: HostCondition = .init()
+
     package init(node: NodeID) {
         self.node = node
         role = .follower
@@ -197,7 +200,6 @@ package struct NodeStatus: Equatable, Sendable {
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) {
         let present: UInt8 = try cursor.integer(bytes)
-        guard present & 0x20 == 0 else { throw ByteDefect(offset: cursor.offset - 1) }
         if present & 1 != 0 { space = try SpaceUsage(&cursor, bytes) }
         if present & 2 != 0 { shortage = try RoomShortage(&cursor, bytes) }
         if present & 4 != 0 {
@@ -211,6 +213,7 @@ package struct NodeStatus: Equatable, Sendable {
         storage.compaction.isMeasuring = present & 0x40 != 0
         if present & 0x80 != 0 { storage.compaction.effect = try CompactionEffect(&cursor, bytes) }
         if present & 0x10 != 0 { storage.compaction.removed = try RemovedAmount(&cursor, bytes) }
+        if present & 0x20 != 0 { host = try HostCondition(&cursor, bytes) }
         if cursor.remaining > 0 { columns = try ColumnStatus(&cursor, bytes) }
     }
 
@@ -281,6 +284,8 @@ package struct NodeStatus: Equatable, Sendable {
         if effect != nil { present |= 0x80 }
         let removed = version.reportsRemovedAmount ? storage.compaction.removed : nil
         if removed != nil { present |= 0x10 }
+        let hasHost = version.reportsHostCondition && host != HostCondition()
+        if hasHost { present |= 0x20 }
         payload.append(present)
         space?.append(to: &payload)
         shortage?.append(to: &payload)
@@ -288,6 +293,7 @@ package struct NodeStatus: Equatable, Sendable {
         for store in stores { store.append(to: &payload) }
         effect?.append(to: &payload)
         removed?.append(to: &payload)
+        if hasHost { host.append(to: &payload) }
         columns?.append(to: &payload)
     }
 }

@@ -41,6 +41,9 @@ extension Replica {
         return nil
     }
 
+    /// Sends the node's health in this turn, for a peer that waits for its first frame.
+    package mutating func hastenHealth() { log.disks.healthDeadline = .zero }
+
     /// A node of this cluster said which disk it has.
     package mutating func greeted(by handshake: Handshake) {
         log.speakers.note(handshake)
@@ -91,7 +94,7 @@ extension Replica {
     package mutating func refused(by peer: NodeID, _ refusal: HandshakeRefusal, _ turn: inout Turn)
     {
         switch refusal.code {
-        case .other: return
+        case .other, .callsBack, .noAddress: return
         case .notMember, .otherDisk, .wentBack: log.consensus.retire()
         }
         guard refusalByLeader != refusal.reason else { return }

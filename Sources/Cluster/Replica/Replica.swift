@@ -59,6 +59,8 @@ package struct Replica {
     package var certificateEnd: Int64 = 0
     /// The set-aside stores on this host, for the status.
     package var setAside: [FoundStore] = []
+    /// The driver's findings about the machine, for the status.
+    package var host: HostCondition = .init()
 
     /// A node as it starts, from what its disk holds: the state at the newest SEAL whose table is
     /// whole, or the genesis; entries after it are applied in the first turns. `index` has tables

@@ -26,6 +26,10 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
 
     /// A node's status has what the newest compaction run has removed.
     package var reportsRemovedAmount: Bool { self >= .v10 }
+    /// A node answers the `Knock` of one that has just started.
+    package var answersKnocks: Bool { self >= .v10 }
+    /// A node's status has a `HostCondition`.
+    package var reportsHostCondition: Bool { self >= .v10 }
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.

@@ -156,6 +156,7 @@ extension ClusterExamination {
                         "Events that it records as the leader have wrong times. Their order is right.",
                     host: host(node), command: "timedatectl set-ntp true"))
         }
+        findings += gatewayClock(on: gatewayHost("the"))
         // The clock that misdated the log may still be wrong.
         let lags = nodes.filter(\.isReachable).map { $0.logAheadMilliseconds ?? 0 }.sorted()
         let ahead = lags.isEmpty ? 0 : lags[(lags.count - 1) / 2]

@@ -21,6 +21,8 @@ final class NodeLinks {
     private var noNodeWarningAt: Instant? = GatewayServer.now.advanced(byNanoseconds: 5_000_000_000)
     private var nextLinkToken: UInt64 = GatewayServer.firstLinkToken
     private var lastSilenceCheck: Instant = .zero
+    /// The readings for `ClusterClock` of the nodes that are linked.
+    private var clockReadings: [NodeID: Int64] = [:]
 
     init(of loop: GatewayServer) {
         let configuration = loop.configuration
@@ -165,6 +167,7 @@ final class NodeLinks {
             let leader = loop.cluster.leader
             loop.cluster.heard(status, at: now)
             note(status, now: now)
+            if loop.place == 0 { followClock(of: status, now: now) }
             if loop.cluster.leader != leader {
                 loop.core.sessionUses.reportAgain()
                 loop.core.features.subscriptionUses.reportAgain()
@@ -230,6 +233,17 @@ final class NodeLinks {
         {
             loop.core.state.heardAt = max(loop.core.state.heardAt, time)
         }
+    }
+
+    /// A single node outvotes nobody, and a status that waited during a standstill has an old time.
+    private func followClock(of status: NodeStatus, now: Instant) {
+        guard links.count > 1 || status.members.count > 1 else { return ClusterClock.reset() }
+        guard !loop.standstill.isRecent(now: now) else { return }
+        clockReadings[status.node] = status.host.agreedTime.map {
+            $0.microseconds - Int64(now.nanoseconds / 1_000)
+        }
+        ClusterClock.follow(
+            links.compactMap { $0.connection == nil ? nil : clockReadings[$0.peer] })
     }
 
     /// Takes over what the node told of the directory, unless a newer one is known. The first one

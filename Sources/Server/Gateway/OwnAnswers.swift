@@ -61,6 +61,9 @@ extension GatewayServer {
         view.erasuresWaitSince = features.warnings.erasure?.since
         view.isOneProcess = links.isOneProcess
         view.isServe = configuration.inProcessPort != nil
+        if !view.isServe {
+            view.gatewayClockAheadMilliseconds = ClusterClock.ownError.map { $0 / 1_000 }
+        }
         (view.isRehearsal, view.fileSystem) = (configuration.isRehearsal, configuration.fileSystem)
         view.reportedInstallation = showsAddresses ? configuration.installation : nil
         features.hosts.complete(&view, showsDetails: showsAddresses && tellsAccess)

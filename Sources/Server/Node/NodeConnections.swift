@@ -8,10 +8,12 @@ protocol NodeSpeaker: AnyObject {
     /// What this node says of itself.
     var handshake: Handshake { get }
     /// The same, for a peer that it connects to.
-    var hello: Handshake { get }
+    func hello(to peer: NodeID) -> Handshake
 
     /// Lets a node in, or a gateway as `client`, that opened a connection; or says why not.
     func admit(_ hello: Handshake, as client: ClientID, now: Instant) -> HandshakeRefusal?
+    /// Whether this node connects to the sender of a knock.
+    func callsBack(_ knock: Knock) -> Bool
     /// Accepts the peer at the other end of a link, or says why not.
     func meet(_ welcome: Handshake) -> HandshakeRefusal?
     /// A peer does not let this node in.
@@ -45,7 +47,8 @@ final class NodeConnections {
     let poller: Poller
     /// By peer.
     private(set) var links: [OutboundLink] = []
-    /// Whether another process has connected, and has taken this node for the one that it wanted.
+    /// Whether another node has connected, and has taken this one for the member that it wanted.
+    /// A gateway does not count: it may have been copied along with this node.
     private(set) var wasReached: Bool = false
     private let listener: Listener?
     let security: PeerSecurity
@@ -132,6 +135,12 @@ final class NodeConnections {
         links.sort { $0.peer < $1.peer }
     }
 
+    /// Closes all links, and forgets their failures.
+    func forgetLinks() {
+        for link in links { link.anyConnection?.close(poller) }
+        links = []
+    }
+
     private func dropOverdue(for speaker: some NodeSpeaker, now: Instant) {
         while let token = unidentified.takeOverdue(now: now) { drop(token, for: speaker, now: now) }
     }
@@ -181,7 +190,7 @@ final class NodeConnections {
         }
         var isOpen = true
         if let link, case .connecting = link.state {
-            isOpen = link.greet(connection, speaker.hello, poller)
+            isOpen = link.greet(connection, speaker.hello(to: link.peer), poller)
         } else {
             if event.isWritable { isOpen = connection.flush(poller) }
             if isOpen, event.isReadable {
@@ -211,13 +220,11 @@ final class NodeConnections {
                 let other = link.map(\.welcome) ?? accepted[connection.token]?.hello
                 if kind == .refusal, let peer = link?.peer ?? other?.node {
                     let refusal = HandshakeRefusal(payload, bytes.span)
-                    if let link { note(refusal.reason, of: link) }
+                    if let link { note(refusal, of: link) }
                     speaker.refused(by: peer, refusal)
                     return false
                 } else if let other {
-                    if !wasReached, listener != nil {
-                        wasReached = accepted[connection.token]?.isInside == false
-                    }
+                    if link == nil, other.role == .node { wasReached = true }
                     try speaker.take(
                         kind, payload, bytes.span, from: other, as: client, now: now)
                 } else {
@@ -256,6 +263,10 @@ final class NodeConnections {
         _ hello: Handshake, _ connection: FrameConnection, for speaker: some NodeSpeaker,
         now: Instant
     ) -> Bool {
+        if let knock = Knock(hello), hello.clusterID == speaker.handshake.clusterID {
+            answer(knock, on: connection, for: speaker, now: now)
+            return false
+        }
         let isInside = accepted[connection.token]?.isInside ?? false
         let objection =
             speaker.handshake.objection(to: hello)
@@ -278,6 +289,19 @@ final class NodeConnections {
         return true
     }
 
+    private func answer(
+        _ knock: Knock, on connection: FrameConnection, for speaker: some NodeSpeaker, now: Instant
+    ) {
+        let objection =
+            knock.receiver == speaker.handshake.node
+            ? security.objection(connection.socket, as: .node, knock.sender)
+            : "node \(knock.receiver) is not at this address"
+        if let objection { return refuse(connection, HandshakeRefusal(.other, objection)) }
+        wasReached = true
+        links.first { $0.peer == knock.sender }?.hasten(now: now)
+        say(knock.answer(isKnown: speaker.callsBack(knock)), on: connection)
+    }
+
     /// A node keeps one link to each peer, so it has given up its older ones. Nothing is written on
     /// them here, and a close that was lost in an outage would never be noticed.
     private func dropConnections(
@@ -298,11 +322,11 @@ final class NodeConnections {
         for speaker: some NodeSpeaker
     ) -> Bool {
         if let why = link.objection(to: welcome, on: connection, speaker.handshake) {
-            note(why, of: link)
+            note(HandshakeRefusal(.other, why), of: link)
             return false
         }
         if let refusal = speaker.meet(welcome) {
-            note(refusal.reason, of: link)
+            note(refusal, of: link)
             // A new disk may know no other member that it could ask.
             say(refusal, on: connection)
             return false
@@ -315,9 +339,9 @@ final class NodeConnections {
         return true
     }
 
-    private func note(_ reason: String, of link: OutboundLink) {
-        guard link.remember(refusal: reason) else { return }
-        log.write(.warning, "peer refuses", [("peer", "\(link.peer)"), ("why", reason)])
+    private func note(_ refusal: HandshakeRefusal, of link: OutboundLink) {
+        guard link.remember(refusal: refusal.reason), !refusal.answersKnock else { return }
+        log.write(.warning, "peer refuses", [("peer", "\(link.peer)"), ("why", refusal.reason)])
     }
 
     private func name(of connection: FrameConnection) -> String {

@@ -9,7 +9,19 @@ import Synchronization
 // Handles a node's incoming frames from peers and gateways, and maintains its links to the members.
 
 extension NodeServer: NodeSpeaker {
-    var hello: Handshake { handshake.claiming(replica.claim) }
+    func hello(to peer: NodeID) -> Handshake {
+        guard silence.stage != .over else { return handshake.claiming(replica.claim) }
+        return Knock(from: identity.nodeID, to: peer)
+            .hello(in: identity.clusterID, versions: handshake.versions)
+    }
+
+    func callsBack(_ knock: Knock) -> Bool {
+        guard !isNew, replica.members.contains(where: { $0.id == knock.sender }) else {
+            return false
+        }
+        knockers.insert(knock.sender)
+        return true
+    }
 
     func admit(_ hello: Handshake, as client: ClientID, now: Instant) -> HandshakeRefusal? {
         if let refusal = restoreObjection(to: hello) ?? replica.objection(to: hello) {
@@ -26,10 +38,12 @@ extension NodeServer: NodeSpeaker {
             return refusal
         }
         replica.greeted(by: welcome)
+        if let peer = welcome.node, knockers.remove(peer) != nil { replica.hastenHealth() }
         return nil
     }
 
     func refused(by peer: NodeID, _ refusal: HandshakeRefusal) {
+        if silence.stage == .knocking { silence.note(refusal, now: turn.now) }
         replica.refused(by: peer, refusal, &turn)
     }
 
@@ -74,9 +88,9 @@ extension NodeServer: NodeSpeaker {
     /// Updates connections after the cluster's state changes: connects to the current members, and
     /// drops peers that are no longer allowed.
     func followMembers(now: Instant) {
-        let isReached =
-            connections.wasReached || inProcessPort?.maySpeak.load(ordering: .relaxed) != false
-        let basis = read { LinkBasis(of: $0, isReached: isReached) }
+        if silence.stage != .over { advanceSilence(now: now) }
+        let stage = silence.stage
+        let basis = read { LinkBasis(of: $0, stage: stage) }
         guard basis != linked else { return }
         linked = basis
         let handshake = handshake
@@ -86,13 +100,11 @@ extension NodeServer: NodeSpeaker {
         replica.elsewhere = addresses.filter { given in
             replica.members.contains { $0.id == given.id && $0.address != given.address }
         }
-        // A joining host opens no connections until its log lists it as a member: early entries
-        // have outdated addresses, such as the first node's loopback address. Meanwhile it replies
-        // on the connections that the members open.
-        let isNew =
-            inProcessPort != nil && identity.isJoining
-            && !replica.members.contains { $0.id == handshake.node }
-        let isSilent = isNew || !shareMembers(isReached: isReached, now: now)
+        let newest = replica.newestMembers
+        inProcessPort?.facts.withLock {
+            $0 = .init(newest: newest, silentSince: stage == .over ? nil : silence.since)
+        }
+        let isSilent = isNew || stage == .waiting
         connections.link(
             to: isSilent ? [] : replica.members.filter { $0.id != handshake.node }.map(reached))
         connections.drop(for: self, now: now) { hello in
@@ -101,18 +113,24 @@ extension NodeServer: NodeSpeaker {
         }
     }
 
-    /// Gives the log's members to the gateway in this process, and returns whether the node may
-    /// connect to them.
-    private func shareMembers(isReached: Bool, now: Instant) -> Bool {
-        guard let port = inProcessPort else { return true }
-        let newest = replica.newestMembers
-        let maySpeak =
-            isReached || newest.members.allSatisfy { $0.id == port.node }
-        if maySpeak { port.maySpeak.store(true, ordering: .relaxed) }
-        port.facts.withLock {
-            $0 = .init(newest: newest, silentSince: maySpeak ? nil : $0.silentSince ?? now)
+    /// A joining host opens no connections until its log lists it as a member: early entries have
+    /// outdated addresses, such as the first node's loopback address. Meanwhile it replies on the
+    /// connections that the members open.
+    private var isNew: Bool {
+        inProcessPort != nil && identity.isJoining
+            && !replica.members.contains { $0.id == identity.nodeID }
+    }
+
+    private func advanceSilence(now: Instant) {
+        let (members, rules) = read { ($0.newestMembers.members, $0.rules) }
+        silence.advance(
+            isReached: connections.wasReached || members.allSatisfy { $0.id == identity.nodeID },
+            isCopy: inProcessPort?.isCopy.load(ordering: .relaxed) == true, rules: rules, now: now)
+        // The links have only knocked so far.
+        if silence.stage == .over { connections.forgetLinks() }
+        if silence.takeWarning(now: now) {
+            log.write(.warning, "the node waits for a member to reach it at its address", [])
         }
-        return maySpeak
     }
 
     /// Returns `member` with the address to connect to. `--nodes` overrides the address in the log.
@@ -134,10 +152,10 @@ struct LinkBasis: Equatable {
     private let membersVersion: UInt64
     private let serves: Bool
     private let rules: LogRules
-    private let isReached: Bool
+    private let stage: StartSilence.Stage
 
-    init(of replica: borrowing Replica, isReached: Bool) {
-        self.isReached = isReached
+    init(of replica: borrowing Replica, stage: StartSilence.Stage) {
+        self.stage = stage
         membersVersion = replica.membersVersion
         serves = replica.serves
         rules = replica.rules

@@ -96,6 +96,9 @@ package final class NodeServer {
     var addresses: [Member]
     /// As of when the links are those of the members.
     var linked: LinkBasis?
+    var silence: StartSilence = .init(now: .zero)
+    /// The members that have knocked, until this node has linked to them.
+    var knockers: Set<NodeID> = []
     /// Told to stop; until then at most it waits for another node to lead.
     private var stopDeadline: Instant?
     private var wantsReopening = false
@@ -177,6 +180,7 @@ package final class NodeServer {
             address, by: configuration.names, configuration.security, log: log)
         if let address { log.write(.info, "listens", [("address", address)]) }
         tokenCheck = configuration.tokenCheck
+        silence = StartSilence(now: Self.now)
         try watchMailboxes(configuration)
     }
 
@@ -290,13 +294,6 @@ package final class NodeServer {
         replica.measured(free: free, total: total, &turn)
         if space.isDue(now: now) { space.start(read { $0.spaceSurvey(at: Self.wall) }, now: now) }
         commitMarks.offer(read { $0.commitMark }, now: now)
-        if inProcessPort != nil {
-            if connections.links.isEmpty {
-                ClusterClock.follow(nil, at: now)
-            } else if let time = read({ $0.agreedTime(now: now) }) {
-                ClusterClock.follow(time, at: now)
-            }
-        }
         replica.certificateEnd = connections.security.certificates.first?.end ?? 0
         monitor?.note(read { $0.status(now: now) }, now: now)
         Supervisor.present.beat(Self.loopName, now: now.nanoseconds)

@@ -153,7 +153,11 @@ final class RepairServer {
 }
 
 extension RepairServer: NodeSpeaker {
-    var hello: Handshake { handshake }
+    func hello(to peer: NodeID) -> Handshake { handshake }
+
+    func callsBack(_ knock: Knock) -> Bool {
+        connections.links.contains { $0.peer == knock.sender }
+    }
 
     func admit(_ hello: Handshake, as client: ClientID, now: Instant) -> HandshakeRefusal? {
         hello.role == .node ? nil : HandshakeRefusal(.other, "this node repairs its log")

@@ -1,7 +1,7 @@
 import Records
 
-/// How far this node's wall clock is from those of the others, and from the log. People are told, and the
-/// gateway in the node's process follows `agreedTime`. The node decides nothing by it.
+/// How far this node's wall clock is from those of the others, and from the log. People are told, and
+/// gateways follow `agreedTime`. The node decides nothing by it.
 struct ClockWatch {
     /// How long the clock of a peer counts that says nothing more.
     static let staleNanoseconds: UInt64 = 5_000_000_000

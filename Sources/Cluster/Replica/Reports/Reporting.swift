@@ -125,6 +125,11 @@ extension Replica {
         status.elsewhere = elsewhere
         status.certificateEnd = certificateEnd
         status.logAhead = logAhead(now: now)
+        status.host = host
+        if status.members.count > 1 {
+            status.host.agreedTime = clocks.agreedTime(
+                on: status.node, leader: status.leader, now: now)
+        }
         addIntegrity(to: &status)
         status.treeSize = tree.report?.root.size ?? 0
         status.checkpointSize = log.ledger.checkpoint?.size ?? 0
@@ -136,11 +141,6 @@ extension Replica {
             status.withheldDifference = withheld.difference
         }
         return status
-    }
-
-    /// The time on which the members' clocks agree; nil while too few are known.
-    package func agreedTime(now: Instant) -> Timestamp? {
-        clocks.agreedTime(on: log.identity.nodeID, leader: log.consensus.leader, now: now)
     }
 
     /// The members of the log's newest entry, which may not be applied, and that entry's index.

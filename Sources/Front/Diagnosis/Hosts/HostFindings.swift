@@ -1,3 +1,5 @@
+import Times
+
 // Problems that only one host or gateway can find, and their way to the others.
 
 extension ClusterExamination {
@@ -9,8 +11,21 @@ extension ClusterExamination {
             missingHeartbeat(at: gateway), unusableMail(at: gateway),
             unreadableClientSecret(at: gateway), failingSignIn(at: gateway),
             revokedTokensTried(at: gateway), refusedEvents(at: gateway), view.setupFindings,
+            gatewayClock(on: gateway.host),
         ]
         return Array(groups.joined())
+    }
+
+    func gatewayClock(on host: String) -> [Finding] {
+        guard let ahead = view.gatewayClockAheadMilliseconds else { return [] }
+        let finding = Finding(
+            .clockApart, subject: "gateway",
+            problem:
+                "The clock of a gateway is \(DurationText.text(milliseconds: ahead.magnitude)) "
+                + (ahead > 0 ? "ahead of" : "behind") + " the nodes'.",
+            meaning: "It judges jobs and sessions by the nodes' time, but certificates by its own.",
+            host: host, command: "timedatectl set-ntp true")
+        return [finding]
     }
 
     /// The findings for this host's `HostReport`.

@@ -32,6 +32,8 @@ package struct ClusterView: StatusObject {
     /// The identity of the file system with the events, under `daybook serve`.
     package var fileSystem: String?
     package var reportedInstallation: Installation?
+    /// Set while the nodes outvote the clock of a separate gateway.
+    package var gatewayClockAheadMilliseconds: Int64?
     package var exclusion: HostExclusion?
     /// Whether the hosts of `--cluster-hosts` refuse events until three of them vote.
     package var isFounding: Bool = false
@@ -101,6 +103,7 @@ package struct ClusterView: StatusObject {
         coder.member("rehearsal", &isRehearsal, unless: false)
         coder.optional("file_system", &fileSystem)
         coder.optional("installation", &reportedInstallation)
+        coder.optional("gateway_clock_ahead_ms", &gatewayClockAheadMilliseconds)
         coder.optional("host_excluded", &exclusion)
         coder.member("founding", &isFounding, unless: false)
         coder.member("setup_findings", &setupFindings, unless: [])

@@ -26,13 +26,14 @@ final class HostStanding {
     private let webPort: UInt16
     private let startedAt: Instant = GatewayServer.now
     private var lastSilentAt: Instant = GatewayServer.now
-    private var hasLoggedSilence: Bool = false
     /// The disk of this host's node, once that has greeted the gateway.
     var disk: Identifier?
     /// Either `removed` or `copy`.
     private(set) var exclusion: HostExclusion?
     /// Whether the host may yet turn out to be a copy, or to have a wrong clock.
     private(set) var isUnconfirmed: Bool
+    /// The value of `mayBeCopy` at the last sweep, which each request reads.
+    private var wasInDoubt: Bool
     /// A copy of `EnrolmentStatus.isFounding`, which each request reads.
     private(set) var isFounding: Bool
 
@@ -41,7 +42,7 @@ final class HostStanding {
             return nil
         }
         (self.host, self.port, self.webPort) = (host, port, webPort)
-        isUnconfirmed = host.isMember
+        (isUnconfirmed, wasInDoubt) = (host.isMember, host.isMember)
         isFounding = host.enrolment?.withLock { $0.isFounding } ?? false
     }
 
@@ -54,9 +55,12 @@ final class HostStanding {
             host.enrolment?.withLock { $0.isFounding = false }
         }
         let silentSince = port.facts.withLock { $0.silentSince }
-        // Only a single voter can lead in silence.
-        if silentSince != nil, loop.cluster.leader != port.node { lastSilentAt = now }
-        if ClusterClock.isAgreed || now.nanoseconds(since: lastSilentAt) > Self.startNanoseconds {
+        wasInDoubt = mayBeCopy(loop)
+        if silentSince != nil, wasInDoubt { lastSilentAt = now }
+        let own = loop.cluster.nodes.first { $0.id == port.node }?.status
+        if silentSince == nil && own?.host.agreedTime != nil
+            || now.nanoseconds(since: lastSilentAt) > Self.startNanoseconds
+        {
             isUnconfirmed = false
         }
         let isCopy = silentSince.map { hasDouble(loop, silentFor: now.nanoseconds(since: $0)) }
@@ -69,35 +73,31 @@ final class HostStanding {
         if (try? loop.listen(on: address)) != nil { host.onListen(address) }
     }
 
+    /// Whether no member has reached the node yet. Only a single voter can lead in silence.
+    private func mayBeCopy(_ loop: GatewayServer) -> Bool {
+        port.facts.withLock { $0.newest == nil || $0.silentSince != nil }
+            && loop.cluster.leader != port.node
+    }
+
     private func isMissing(at leader: NodeStatus) -> Bool {
         guard let own = leader.members.first(where: { $0.id == port.node }) else { return true }
         return own.incarnation != .unknown && own.incarnation != disk ?? own.incarnation
     }
 
-    /// Whether a peer hears this node although it is silent. Also ends the silence if no peer has a
-    /// leader, and one may never connect: it does not know of this node, or is this leader's new learner.
+    /// Whether a peer hears this node although it is silent.
     private func hasDouble(_ loop: GatewayServer, silentFor nanoseconds: UInt64) -> Bool {
         guard exclusion == nil, nanoseconds > Self.startNanoseconds else {
             return exclusion == .copy
         }
-        if !exchange(&hasLoggedSilence, with: true) {
-            loop.log.write(.warning, "the node waits for a member to reach it at its address", [])
+        return loop.cluster.nodes.filter { $0.id != port.node }.contains { other in
+            let link = other.status?.connectivity?.peers.first { $0.id == port.node }
+            return link?.silentMilliseconds ?? .max < Self.heardMilliseconds
         }
-        let others = loop.cluster.nodes.filter { $0.id != port.node }.compactMap(\.status)
-        let links = others.map { $0.connectivity?.peers.first { $0.id == port.node } }
-        if links.contains(where: { $0?.silentMilliseconds ?? .max < Self.heardMilliseconds }) {
-            return true
-        }
-        if others.allSatisfy({ $0.heardMilliseconds > Self.heardMilliseconds }),
-            links.contains(where: { $0 == nil || loop.cluster.leader == port.node })
-        {
-            port.maySpeak.store(true, ordering: .relaxed)
-        }
-        return false
     }
 
     private func change(to next: HostExclusion?, _ loop: GatewayServer, now: Instant) {
         exclusion = next
+        port.isCopy.store(next == .copy, ordering: .relaxed)
         loop.listener = nil
         Supervisor.present.report(next?.phrase ?? "listens on \(loop.configuration.listen)")
         guard let next else {
@@ -116,9 +116,10 @@ final class HostStanding {
 
     // MARK: Requests
 
-    /// The response of an excluded host, or of a new cluster to an event; nil if it serves the request.
+    /// The response of an excluded host, of a possible copy to the record of a backup, or of a new
+    /// cluster to an event; nil if it serves the request.
     func refusal(of connection: ClientConnection, _ loop: GatewayServer) -> Response? {
-        guard exclusion != nil || isFounding else { return nil }
+        guard exclusion != nil || isFounding || wasInDoubt else { return nil }
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         let match = loop.core.state.router.match(head.method, path: head.path, in: bytes.span)
         let route: Route? = if case .route(let route) = match { route } else { nil }
@@ -126,8 +127,11 @@ final class HostStanding {
         if let exclusion {
             if let route, HostStatus.isServed(route, despite: exclusion) { return nil }
             text = LinkText.sentence(exclusion.phrase) + " Use another host."
+        } else if let route, HostStatus.recordsInHostsName(route), mayBeCopy(loop) {
+            text =
+                "No member has reached this host since its start, so it may be a copy of another."
         } else {
-            guard route?.recordsEvents == true else { return nil }
+            guard isFounding, route?.recordsEvents == true else { return nil }
             text = LinkText.sentence(ClusterView.foundingPhrase)
         }
         return loop.core.state.refuse(

@@ -128,7 +128,8 @@ extension Simulation {
     ) throws {
         note("node \(receiver.id) refuses node \(sender.id): \(refusal.reason)")
         switch refusal.code {
-        case .other: throw Violation("node \(receiver.id): \(refusal.reason)")
+        case .other, .callsBack, .noAddress:
+            throw Violation("node \(receiver.id): \(refusal.reason)")
         case .notMember: statistics.cover(.strangerRefused)
         case .otherDisk: statistics.cover(.otherDiskRefused)
         case .wentBack:

@@ -23,6 +23,9 @@ package enum HostStatus {
             || exclusion == .removed && MemberRoutes.all.contains { $0 === route }
     }
 
+    /// Whether the route records something that a copy of a host would pass off as the original's.
+    package static func recordsInHostsName(_ route: Route) -> Bool { route === BackupRoutes.record }
+
     /// Whether the request asks for the status, and has the token that `file` reads.
     package static func isRequested(
         by head: HTTPHead, _ bytes: Span<UInt8>, _ state: GatewayState,
