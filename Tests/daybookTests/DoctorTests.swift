@@ -88,6 +88,9 @@ struct DoctorTests {
 
     private static let noLeader = #""leader":null,"serves":false,"#
     private static let key = #""has_log_key":true,"log_key_id":"a","signed_events":5,"#
+    private static let invited: String =
+        #""member":"learner","invited":true,"reachable":false,"incarnation":null,"#
+    private static let hostWithoutSettings: String = #""clients":{"hosts":[{"node":2,"setup":{}}]}"#
 
     /// The members of the second node, of the others, and of the root that show a kind of trouble.
     private static func trouble(_ kind: FindingKind) -> (String, String, String) {
@@ -103,14 +106,14 @@ struct DoctorTests {
         case .nodeLags: node(#""lag_entries":5000"#)
         case .linkDown: node(#""does_not_hear":[3]"#)
         case .voterMissing: node(#""member":"learner""#)
-        case .learnerWaiting:
-            ("", #""member":"learner","invited":true,"reachable":false,"incarnation":null,"#, "")
+        case .learnerWaiting: ("", invited, "")
         case .hostUnusable: root(#""clients":{"hosts":[{"node":2,"state":"name-missing"}]}"#)
         case .sharedNameIncomplete: root(#""clients":{"only_listed":1}"#)
         case .hostExcluded: root(#""host_excluded":"removed""#)
+        case .clusterReplaced: node(#""reachable":false,"restored_as_new_cluster":true"#)
+        case .oldClusterRuns: node(#""old_hosts":[{"id":1,"address":"10.0.1.1"}]"#)
         case .hostNotJoined, .volumeReplaced, .volumeTemporary, .httpsIncomplete: listed(kind)
-        case .settingsDiffer:
-            root(#""shared_settings":["A"],"clients":{"hosts":[{"node":2,"setup":{}}]}"#)
+        case .settingsDiffer: root(#""shared_settings":["A"],"# + hostWithoutSettings)
         case .diskWentBack: node(#""disk_went_back":true"#)
         case .damageUnmended: (#""damaged_entries":"5-9","#, #""damaged_entries":"1-6","#, "")
         case .damageUnderRepair: node(#""damaged_entries":"5-9""#)
@@ -189,6 +192,21 @@ struct DoctorTests {
         let mail = "\"mail\":{\"owed\":3,\"oldest_owed_at\":\"2026-12-21T19:59:00.000000Z\"},"
         let sink = "\"sinks\":[{\"name\":\"siem\",\"state\":\"waiting\",\"behind\":0}],"
         #expect(try findings(root: mail + sink).isEmpty)
+    }
+
+    @Test func `a replaced cluster without a majority advises starting nothing`() throws {
+        let found = try findings(
+            second: #""reachable":false,"restored_as_new_cluster":true,"#,
+            others: #""reachable":false,"#, root: Self.noLeader + #""clients":{"only_listed":2},"#)
+        #expect(found.map(\.name) == ["cluster-replaced"])
+    }
+
+    @Test(arguments: ["10.0.1.1", "127.0.0.1", "::1", ""])
+    func `no command stops an old host whose address may be the new one's`(address: String) throws {
+        let found = try findings(
+            second: #""old_hosts":[{"id":1,"address":"\#(address)"}],"#,
+            root: #""serve":true,"installation":{"packaged":true},"#)
+        #expect(found.map(\.command.isEmpty) == [address != "10.0.1.1"])
     }
 
     @Test func `mail that a mute holds is not stuck`() throws {

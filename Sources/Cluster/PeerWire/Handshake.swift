@@ -148,6 +148,8 @@ package struct HandshakeRefusal: Equatable, Sendable {
         case callsBack = 4
         /// The answer to a `Knock`: this node will not connect to the sender.
         case noAddress = 5
+        /// This node belongs to a new cluster, which was restored from the other's.
+        case restored = 6
     }
 
     /// The reason with which releases up to 0.6.0 refuse a `Knock`.

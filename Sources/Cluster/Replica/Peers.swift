@@ -41,6 +41,14 @@ extension Replica {
         return nil
     }
 
+    /// Whether this cluster was restored from that one, directly or not. Segments keep the id of the
+    /// cluster that wrote them.
+    package func descends(from cluster: Identifier) -> Bool {
+        let own = log.identity.clusterID
+        return log.catalogue.archive.segments.lazy.prefix { $0.clusterID != own }
+            .contains { $0.clusterID == cluster }
+    }
+
     /// Sends the node's health in this turn, for a peer that waits for its first frame.
     package mutating func hastenHealth() { log.disks.healthDeadline = .zero }
 
@@ -94,7 +102,7 @@ extension Replica {
     package mutating func refused(by peer: NodeID, _ refusal: HandshakeRefusal, _ turn: inout Turn)
     {
         switch refusal.code {
-        case .other, .callsBack, .noAddress: return
+        case .other, .callsBack, .noAddress, .restored: return
         case .notMember, .otherDisk, .wentBack: log.consensus.retire()
         }
         guard refusalByLeader != refusal.reason else { return }

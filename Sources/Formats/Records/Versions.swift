@@ -28,6 +28,8 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     package var reportsRemovedAmount: Bool { self >= .v10 }
     /// A node answers the `Knock` of one that has just started.
     package var answersKnocks: Bool { self >= .v10 }
+    /// A refusal says so if the refusing node's cluster was restored from the other's.
+    package var hearsOfRestores: Bool { self >= .v10 }
     /// A node's status has a `HostCondition`.
     package var reportsHostCondition: Bool { self >= .v10 }
 

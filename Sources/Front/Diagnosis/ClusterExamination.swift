@@ -41,7 +41,7 @@ package struct ClusterExamination {
         (view.isRehearsal ? [Self.rehearsalWarning] : []) + SigningFindings(self).warnings
             + CompactionObstacles(status: view).scheduleWarnings.map(LinkText.sentence)
             + LimitWarnings(view).warnings + setAsideWarnings + openProblemWarnings
-            + (ClientFindings(self)?.warnings ?? [])
+            + (view.isReplaced ? [] : ClientFindings(self)?.warnings ?? [])
     }
 
     /// The status with this diagnosis in it.
@@ -108,6 +108,7 @@ package struct ClusterExamination {
         lookAtReleases()
         lookAtSettings()
         lookAtOtherHosts()
+        lookAtRestores()
         if view.isRehearsal {
             findings.removeAll { FindingKind(rawValue: $0.name)?.isUsualInRehearsal == true }
         }

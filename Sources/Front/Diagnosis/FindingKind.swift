@@ -16,6 +16,8 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case hostUnusable = "host-unusable"
     case sharedNameIncomplete = "shared-name-incomplete"
     case hostExcluded = "host-excluded"
+    case clusterReplaced = "cluster-replaced"
+    case oldClusterRuns = "old-cluster-runs"
     case hostNotJoined = "host-not-joined"
     case volumeReplaced = "volume-replaced"
     case volumeTemporary = "volume-temporary"
@@ -73,6 +75,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         [
             .noMajority, .noLeader, .leaderNotServing, .leaderUnreached, .diskFull, .damageUnmended,
             .filesAltered, .eventsDiffered, .witnessConflict, .logDiverged, .hostExcluded,
+            .clusterReplaced, .oldClusterRuns,
         ].contains(self)
     }
 
@@ -95,6 +98,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .voterMissing, .learnerWaiting: "a-voter-is-missing"
         case .hostNotJoined, .volumeReplaced: "a-listed-host-has-an-empty-volume"
         case .hostUnusable, .sharedNameIncomplete: "clients-cannot-use-a-host"
+        case .clusterReplaced, .oldClusterRuns: "an-old-cluster-still-runs"
         case .diskWentBack: "a-disk-was-set-back"
         case .damageUnmended, .damageUnderRepair, .diskDamages: "damaged-files"
         case .filesAltered: "altered-files"

@@ -27,6 +27,14 @@ extension FindingKind {
         ].contains(self)
     }
 
+    /// Whether its advice brings hosts or clients to the cluster, which one that is replaced must not.
+    package var drawsClients: Bool {
+        [
+            .noMajority, .noLeader, .leaderUnreached, .nodeSilent, .voterMissing, .learnerWaiting,
+            .hostUnusable, .sharedNameIncomplete,
+        ].contains(self)
+    }
+
     /// The kinds that cause or replace this one.
     fileprivate var causes: [FindingKind] {
         switch self {

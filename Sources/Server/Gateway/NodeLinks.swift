@@ -21,6 +21,9 @@ final class NodeLinks {
     private var noNodeWarningAt: Instant? = GatewayServer.now.advanced(byNanoseconds: 5_000_000_000)
     private var nextLinkToken: UInt64 = GatewayServer.firstLinkToken
     private var lastSilenceCheck: Instant = .zero
+    /// The members at whose address a cluster has answered that was restored from this one. That one
+    /// may stop for a while, so this lasts until the member is linked or removed.
+    private(set) var restoredNodes: Set<NodeID> = []
     /// The readings for `ClusterClock` of the nodes that are linked.
     private var clockReadings: [NodeID: Int64] = [:]
 
@@ -155,12 +158,15 @@ final class NodeLinks {
             }
             connection.frames.payloadLimit = Frame.payloadBytes
             link.opened(connection)
+            restoredNodes.remove(link.peer)
             if link.isInProcess { loop.standing?.disk = welcome.incarnation }
             noNodeWarningAt = nil
             loop.cluster.opened(link.peer, speaking: welcome.versions, disk: welcome.incarnation)
             loop.log.write(.info, "linked", [("node", "\(link.peer)")])
         case .refusal:
-            note(HandshakeRefusal(payload, bytes.span).reason, link)
+            let refusal = HandshakeRefusal(payload, bytes.span)
+            if refusal.code == .restored { restoredNodes.insert(link.peer) }
+            note(refusal.reason, link)
             return false
         case .status:
             let status = withNewestMembers(try NodeStatus(payload, bytes.span))
@@ -270,6 +276,7 @@ final class NodeLinks {
         for link in links where isGone(link) {
             link.anyConnection?.close(loop.poller)
             loop.cluster.lost(link.peer)
+            restoredNodes.remove(link.peer)
             loop.log.write(
                 .info, "no member any more",
                 [("node", "\(link.peer)"), ("address", link.address)])

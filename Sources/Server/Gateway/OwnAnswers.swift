@@ -88,6 +88,7 @@ extension GatewayServer {
     private func complete(_ node: inout NodeView, _ showsAddresses: Bool) {
         let id = NodeID(UInt32(clamping: node.id))
         node.isInvited = core.state.directory?.invitations.row(id) != nil
+        node.wasRestored = links.restoredNodes.contains(id)
         guard showsAddresses, let failure = links.links.first(where: { $0.peer == id })?.failure
         else { return }
         (node.linkError, node.isLinkRefused) = (failure.reason, failure.isRefusal)

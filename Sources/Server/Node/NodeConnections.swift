@@ -12,6 +12,8 @@ protocol NodeSpeaker: AnyObject {
 
     /// Lets a node in, or a gateway as `client`, that opened a connection; or says why not.
     func admit(_ hello: Handshake, as client: ClientID, now: Instant) -> HandshakeRefusal?
+    /// Whether the hello of another cluster is that of one from which this cluster was restored.
+    func recognizesParent(_ hello: Handshake, from address: String, now: Instant) -> Bool
     /// Whether this node connects to the sender of a knock.
     func callsBack(_ knock: Knock) -> Bool
     /// Accepts the peer at the other end of a link, or says why not.
@@ -263,7 +265,11 @@ final class NodeConnections {
         _ hello: Handshake, _ connection: FrameConnection, for speaker: some NodeSpeaker,
         now: Instant
     ) -> Bool {
-        if let knock = Knock(hello), hello.clusterID == speaker.handshake.clusterID {
+        if hello.clusterID != speaker.handshake.clusterID {
+            refuseOtherCluster(hello, connection, for: speaker, now: now)
+            return false
+        }
+        if let knock = Knock(hello) {
             answer(knock, on: connection, for: speaker, now: now)
             return false
         }
@@ -287,6 +293,22 @@ final class NodeConnections {
         }
         send([], on: connection)
         return true
+    }
+
+    /// Only who has shown the parent's id hears of the restore, and nobody hears this cluster's id.
+    private func refuseOtherCluster(
+        _ hello: Handshake, _ connection: FrameConnection, for speaker: some NodeSpeaker,
+        now: Instant
+    ) {
+        // A connection without an address was reset after its hello, and its sender tries again.
+        guard let address = connection.address else { return }
+        let isParent = speaker.recognizesParent(hello, from: "\(address)", now: now)
+        refuse(
+            connection,
+            isParent && hello.common?.hearsOfRestores == true
+                ? HandshakeRefusal(
+                    .restored, "an old cluster meets the one that was restored from it")
+                : HandshakeRefusal(.other, speaker.handshake.objection(to: hello) ?? ""))
     }
 
     private func answer(

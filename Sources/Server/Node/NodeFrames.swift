@@ -15,6 +15,12 @@ extension NodeServer: NodeSpeaker {
             .hello(in: identity.clusterID, versions: handshake.versions)
     }
 
+    func recognizesParent(_ hello: Handshake, from address: String, now: Instant) -> Bool {
+        guard read({ $0.descends(from: hello.clusterID) }) else { return false }
+        oldHosts.note(.init(address: address, node: hello.node ?? Knock(hello)?.sender), now: now)
+        return true
+    }
+
     func callsBack(_ knock: Knock) -> Bool {
         guard !isNew, replica.members.contains(where: { $0.id == knock.sender }) else {
             return false

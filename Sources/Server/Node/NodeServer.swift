@@ -99,6 +99,7 @@ package final class NodeServer {
     var silence: StartSilence = .init(now: .zero)
     /// The members that have knocked, until this node has linked to them.
     var knockers: Set<NodeID> = []
+    var oldHosts: OldHostWatch = .init()
     /// Told to stop; until then at most it waits for another node to lead.
     private var stopDeadline: Instant?
     private var wantsReopening = false
@@ -294,6 +295,7 @@ package final class NodeServer {
         replica.measured(free: free, total: total, &turn)
         if space.isDue(now: now) { space.start(read { $0.spaceSurvey(at: Self.wall) }, now: now) }
         commitMarks.offer(read { $0.commitMark }, now: now)
+        replica.host.oldHosts = oldHosts.hosts(now: now)
         replica.certificateEnd = connections.security.certificates.first?.end ?? 0
         monitor?.note(read { $0.status(now: now) }, now: now)
         Supervisor.present.beat(Self.loopName, now: now.nanoseconds)

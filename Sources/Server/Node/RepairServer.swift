@@ -155,6 +155,8 @@ final class RepairServer {
 extension RepairServer: NodeSpeaker {
     func hello(to peer: NodeID) -> Handshake { handshake }
 
+    func recognizesParent(_ hello: Handshake, from address: String, now: Instant) -> Bool { false }
+
     func callsBack(_ knock: Knock) -> Bool {
         connections.links.contains { $0.peer == knock.sender }
     }

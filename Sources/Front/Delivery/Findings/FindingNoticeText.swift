@@ -51,7 +51,7 @@ struct FindingNoticeText {
 
     /// The remedy or the end comes first, because ntfy lists only one field of each problem.
     private func fields(
-        _ item: FindingNotice.Item, split: (String) -> [String] = { [$0] }
+        _ item: FindingNotice.Item, commandBytes: Int = .max, split: (String) -> [String] = { [$0] }
     ) -> [ChatEntry.Field] {
         let finding = item.finding
         let since = ChatEntry.Field(name: "Began", value: text(finding.since))
@@ -68,8 +68,12 @@ struct FindingNoticeText {
         let parts = split(finding.meaning).enumerated().map { offset, part in
             ChatEntry.Field(name: offset == 0 ? "Details" : "Also", value: part)
         }
+        let run = "Run\(place): \(finding.command)"
         let step = ChatEntry.Field(
-            name: "Next step", value: "Run\(place): \(finding.command)", hasCommand: true)
+            name: "Next step",
+            value: run.utf8.count > commandBytes
+                ? "The command is too long for this message. `daybook doctor` prints it." : run,
+            hasCommand: true)
         let reason = Self.split(finding.problem).reason.map {
             [ChatEntry.Field(name: "Reason", value: $0)]
         }
@@ -96,7 +100,9 @@ struct FindingNoticeText {
         let entries = items.map { item in
             var entry = ChatEntry(
                 title: Self.title(item),
-                fields: fields(item, split: { Self.parts(of: $0, bytes: Self.partBytes) }),
+                fields: fields(
+                    item, commandBytes: ChatEntry.valueBytes,
+                    split: { Self.parts(of: $0, bytes: Self.partBytes) }),
                 links: [link]
             )
             entry.tone = item.endedAt == nil ? .problem : .recovery

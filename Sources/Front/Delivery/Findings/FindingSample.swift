@@ -52,6 +52,12 @@ package struct FindingSample: Sendable {
     func wouldShow(_ key: LastingFinding.Key, _ directory: Directory) -> Bool {
         guard hasLeader, !isExplained(key) else { return false }
         guard let kind = FindingKind(rawValue: key.kind) else { return true }
+        // A replaced cluster does not say which of its nodes are down.
+        if findings.contains(where: { $0.kind == .clusterReplaced }),
+            kind.drawsClients || !key.node.isEmpty
+        {
+            return false
+        }
         // A single host, and release 0.5.0, report a certificate without its node.
         if kind == .certificateRunsOut, key.node.isEmpty,
             findings.contains(where: { $0.kind == kind && $0.subject == key.subject })

@@ -22,6 +22,7 @@ package struct ClusterSummary: StatusObject {
     }
 
     private static func qualifier(_ examination: ClusterExamination) -> String {
+        if examination.view.isReplaced { return "but a new cluster was restored from this one" }
         let findings = examination.findings
         if findings.first?.severity != "critical", let down = downNodes(examination.view) {
             return "but \(down)"
@@ -57,6 +58,7 @@ package struct ClusterSummary: StatusObject {
 
     private static func outlook(_ examination: ClusterExamination) -> String {
         let view = examination.view
+        if view.isReplaced { return "Events that are sent here do not reach the new cluster." }
         if view.unreachedLeader != nil, !view.serves {
             return "The cluster's other addresses may still accept events."
         }

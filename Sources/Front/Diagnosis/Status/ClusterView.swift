@@ -144,6 +144,9 @@ package struct ClusterView: StatusObject {
         reportedInstallation ?? (isServe || isOneProcess ? .serve : .separate)
     }
 
+    /// Whether a member's host has a new cluster, which was restored from this one.
+    package var isReplaced: Bool { nodes.contains(where: \.wasRestored) }
+
     /// Older gateways do not report this; there the leader's disk decides.
     package var disksAreFull: Bool { reportsFullDisks || node(leader)?.storage.isLow == true }
 

@@ -79,6 +79,11 @@ package struct NodeView: StatusObject {
     package var linkError: String?
     /// Whether a program answered that attempt, and TLS or the greeting failed.
     package var isLinkRefused: Bool = false
+    /// Whether a new cluster, which was restored from this one, has answered at its address.
+    package var wasRestored: Bool = false
+    /// The hosts of the cluster that this one was restored from, which have just connected to the node.
+    /// The id is 0 for a gateway, and the address has no port.
+    package var oldHosts: [Peer] = []
     /// The gateway's diagnosis, for other programs. Commands derive it from the other members.
     package var isPositionKnown: Bool?
     package var confirmedSequence: UInt64?
@@ -128,6 +133,8 @@ package struct NodeView: StatusObject {
         coder.member("invited", &isInvited, unless: false)
         coder.optional("link_error", &linkError)
         coder.member("link_refused", &isLinkRefused, unless: false)
+        coder.member("restored_as_new_cluster", &wasRestored, unless: false)
+        coder.member("old_hosts", &oldHosts, unless: [])
         coder.optional("position_known", &isPositionKnown)
         coder.optional("confirmed_sequence", &confirmedSequence)
         coder.optional("summary", &summary)

@@ -128,7 +128,7 @@ extension Simulation {
     ) throws {
         note("node \(receiver.id) refuses node \(sender.id): \(refusal.reason)")
         switch refusal.code {
-        case .other, .callsBack, .noAddress:
+        case .other, .callsBack, .noAddress, .restored:
             throw Violation("node \(receiver.id): \(refusal.reason)")
         case .notMember: statistics.cover(.strangerRefused)
         case .otherDisk: statistics.cover(.otherDiskRefused)

@@ -21,6 +21,7 @@ enum NodeStatusJSON {
             addProgress(status, showsAddresses: address != nil, to: &view)
             addIntegrity(status, showsPaths: address != nil, to: &view)
             addSigning(status, to: &view)
+            addHost(status.host, showsAddresses: address != nil, to: &view)
         }
         if !view.isReachable { view.silentMilliseconds = topology.silence(of: node, now: now) }
         TopologyEncoder.add(node, in: topology, to: &view)
@@ -66,6 +67,18 @@ enum NodeStatusJSON {
             shown.cause = store.isFromRepair ? "repair" : "restore"
             shown.mayHoldErased = store.mayHoldErased
             return shown
+        }
+    }
+
+    private static func addHost(
+        _ host: HostCondition, showsAddresses: Bool, to view: inout NodeView
+    ) {
+        view.oldHosts = host.oldHosts.map { old in
+            var peer = NodeView.Peer()
+            (peer.id, peer.address) = (
+                UInt64(old.node?.value ?? 0), showsAddresses ? old.address : ""
+            )
+            return peer
         }
     }
 
