@@ -41,6 +41,7 @@ package struct ClusterExamination {
         (view.isRehearsal ? [Self.rehearsalWarning] : []) + SigningFindings(self).warnings
             + CompactionObstacles(status: view).scheduleWarnings.map(LinkText.sentence)
             + LimitWarnings(view).warnings + setAsideWarnings + openProblemWarnings
+            + restartWarnings
             + (view.isReplaced ? [] : ClientFindings(self)?.warnings ?? [])
     }
 

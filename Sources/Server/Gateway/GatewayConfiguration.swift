@@ -40,6 +40,8 @@ package struct GatewayConfiguration: Sendable {
     /// nil for a gateway without a node in its process.
     package var host: HostConfiguration?
     package var installation: Installation?
+    /// The package's systemd unit that runs a separate gateway, if one does.
+    package var unit: String?
     /// nil for no heartbeat.
     package var heartbeat: HeartbeatSettings?
     /// The witnesses that are asked to cosign the log's checkpoints.

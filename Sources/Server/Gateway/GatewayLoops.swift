@@ -1,6 +1,7 @@
 import ClusterClient
 import Crypto
 import Delivery
+import Diagnosis
 import Gateway
 import HTTPWire
 import Linux
@@ -37,6 +38,8 @@ final class GatewayLoops: Sendable {
     let cosignatures: Locked<Cosignatures> = Locked(Cosignatures())
     /// The first loop's trouble with monitors, for the status of all.
     let monitorProblem: Locked<String?> = .init(nil)
+    /// The result of the first loop's `RestartCheck`, for the status of all.
+    let restartObstacles: Locked<RestartObstacles> = .init(RestartObstacles())
     /// The time at which this gateway first saw rules that record backups.
     let recordsBackupsSince: Locked<Timestamp?> = .init(nil)
     let hasBackupTimer: Bool =

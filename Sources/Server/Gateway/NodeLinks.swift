@@ -1,5 +1,6 @@
 import Bytes
 import ClusterClient
+import Diagnosis
 import Gateway
 import Ledger
 import Linux
@@ -21,6 +22,8 @@ final class NodeLinks {
     private var noNodeWarningAt: Instant? = GatewayServer.now.advanced(byNanoseconds: 5_000_000_000)
     private var nextLinkToken: UInt64 = GatewayServer.firstLinkToken
     private var lastSilenceCheck: Instant = .zero
+    /// Set in the first loop of a separate gateway. Under `serve`, the node checks the host.
+    private var restartCheck: RestartCheck?
     /// The members at whose address a cluster has answered that was restored from this one. That one
     /// may stop for a while, so this lasts until the member is linked or removed.
     private(set) var restoredNodes: Set<NodeID> = []
@@ -35,6 +38,9 @@ final class NodeLinks {
             incarnation: Identifier(high: 0, low: 0))
         known = KnownMembers(configuration.members, overrides: configuration.addresses)
         links = configuration.members.map { Self.link(to: $0, configuration) }
+        guard loop.place == 0, configuration.inProcessPort == nil else { return }
+        restartCheck = RestartCheck(
+            unit: configuration.unit, listen: configuration.listen, names: configuration.names)
     }
 
     private static func link(to member: Member, _ configuration: GatewayConfiguration)
@@ -57,6 +63,12 @@ final class NodeLinks {
     func sweep(now: Instant) {
         dropSilentLinks(now: now)
         reportNoNode(now: now)
+        guard restartCheck?.look(at: links, now: now) == true, let check = restartCheck else {
+            return
+        }
+        let obstacles = RestartObstacles(
+            disabledUnit: check.disabledUnit, unresolvedAddresses: check.unresolvedAddresses)
+        loop.loops.restartObstacles.withLock { $0 = obstacles }
     }
 
     private func takeLinkToken() -> UInt64 {

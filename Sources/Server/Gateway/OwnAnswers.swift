@@ -66,6 +66,7 @@ extension GatewayServer {
         }
         (view.isRehearsal, view.fileSystem) = (configuration.isRehearsal, configuration.fileSystem)
         view.reportedInstallation = showsAddresses ? configuration.installation : nil
+        if showsAddresses { view.restartObstacles = loops.restartObstacles.withLock { $0 } }
         features.hosts.complete(&view, showsDetails: showsAddresses && tellsAccess)
         standing?.complete(&view, showsAddresses: showsAddresses)
         if tellsAccess {

@@ -35,6 +35,8 @@ package struct NodeConfiguration: Sendable {
     /// Is told how the node is.
     package var monitor: NodeMonitor?
     package var tokenCheck: TokenCheck?
+    /// The package's systemd unit that runs the node, if one does.
+    package var unit: String?
 
     package init(directory: String) { self.directory = directory }
 
@@ -111,6 +113,7 @@ package final class NodeServer {
     private var measuredAt = Instant.zero
     private let monitor: NodeMonitor?
     private var certificateWatch = CertificateWatch()
+    private var restartCheck: RestartCheck
     private var ownerRequests: OwnerRequests = .init()
     private var tokenCheck: TokenCheck?
     /// As long as this server lives: two on one directory are refused.
@@ -179,6 +182,8 @@ package final class NodeServer {
         let address = try configuration.listenAddress(of: identity.nodeID, among: replica.members)
         connections = try NodeConnections(
             address, by: configuration.names, configuration.security, log: log)
+        restartCheck = RestartCheck(
+            unit: configuration.unit, listen: address, names: configuration.names)
         if let address { log.write(.info, "listens", [("address", address)]) }
         tokenCheck = configuration.tokenCheck
         silence = StartSilence(now: Self.now)
@@ -296,6 +301,10 @@ package final class NodeServer {
         if space.isDue(now: now) { space.start(read { $0.spaceSurvey(at: Self.wall) }, now: now) }
         commitMarks.offer(read { $0.commitMark }, now: now)
         replica.host.oldHosts = oldHosts.hosts(now: now)
+        if restartCheck.look(at: connections.links, now: now) {
+            replica.host.disabledUnit = restartCheck.disabledUnit
+            replica.host.unresolvedAddresses = restartCheck.unresolvedAddresses
+        }
         replica.certificateEnd = connections.security.certificates.first?.end ?? 0
         monitor?.note(read { $0.status(now: now) }, now: now)
         Supervisor.present.beat(Self.loopName, now: now.nanoseconds)

@@ -65,8 +65,9 @@ struct GatewayVisit {
         }
         diagnosis.findings +=
             silent(view.installation) + unready(states, diagnosis.serves, view.installation)
-        diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
-            .flatMap { findings(ofFurther: $0.0, view) }
+        for (endpoint, state) in states where state == .ready && endpoint.url != first.url {
+            lookAtFurther(endpoint, view, &diagnosis)
+        }
         if let retention = view.retention, retention.schedule.rule.policy != nil {
             diagnosis.lookedAt.append("retention: \(RetentionLines.summary(retention))")
         }
@@ -311,18 +312,21 @@ struct GatewayVisit {
     }
 
     /// Checks the parts that are specific to an additional gateway, such as links and witnesses.
-    private func findings(ofFurther endpoint: Endpoint, _ first: ClusterView) -> [Finding] {
+    private func lookAtFurther(
+        _ endpoint: Endpoint, _ first: ClusterView, _ diagnosis: inout DoctorReport
+    ) {
         guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
             let (_, view) = try? ClusterView.fetch(client)
-        else { return [] }
-        let examination = ClusterExamination(view, now: Timestamp.now)
+        else { return }
         let gateway = (endpoint.url, endpoint.host)
-        let missed = [missedNodes(of: endpoint, view, first)].compactMap(\.self)
-        // The first gateway has the rest already, if it got this one's report.
-        let host = first.clients?.hosts.first { $0.node == view.clients?.node }
-        guard host?.setup == nil else { return missed }
-        return examination.gatewayFindings(at: gateway)
-            + first.differences(from: view.sharedSettings, of: gateway) + missed
+        // The first gateway has these already, if it got this one's report.
+        if first.clients?.hosts.first(where: { $0.node == view.clients?.node })?.setup == nil {
+            diagnosis.findings +=
+                ClusterExamination(view, now: Timestamp.now).gatewayFindings(at: gateway)
+                + first.differences(from: view.sharedSettings, of: gateway)
+        }
+        diagnosis.findings += [missedNodes(of: endpoint, view, first)].compactMap(\.self)
+        diagnosis.warnings += view.restartObstacles.warnings(about: "The gateway \(endpoint.url)")
     }
 
     /// Nodes that the first gateway reaches, and this further one does not.

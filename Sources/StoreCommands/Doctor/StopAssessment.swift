@@ -221,7 +221,7 @@ struct StopAssessment {
 
     private func consequences(_ view: ClusterView, _ group: [NodeView]) -> [String] {
         guard let node = view.node(target) else { return [] }
-        var notes: [String] = []
+        var notes = node.restartObstacles.warnings(about: "It")
         if view.leader == target {
             notes.append(
                 "It leads. On SIGTERM it transfers leadership first, and posts wait a moment. If "

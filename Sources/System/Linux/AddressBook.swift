@@ -19,6 +19,8 @@ package final class AddressBook: Sendable {
         /// Why the last look-up found nothing.
         var failure: AddressError?
         var isLookedUp = false
+        /// The start of the last look-up, on the monotonic clock.
+        var askedAtNanoseconds: UInt64 = 0
         /// Told when the look-up under way is over.
         var waiting: [Mailbox<Void>] = []
     }
@@ -66,6 +68,16 @@ package final class AddressBook: Sendable {
                 text: text, reason: "no name server has answered in time", isTimeout: true)
     }
 
+    /// Whether the last look-up of `text` has failed, or the present one takes longer than
+    /// `nanoseconds`. Begins the next one.
+    package func isFailing(_ text: String, after nanoseconds: UInt64) -> Bool {
+        let name = names.withLock { $0[text] } ?? Name()
+        _ = try? addresses(of: text)
+        return name.failure != nil
+            || name.isLookedUp
+                && Clock.monotonicNanoseconds() > name.askedAtNanoseconds + nanoseconds
+    }
+
     /// Begins a look-up unless one is under way, and returns what is known without it.
     private func known(
         _ text: String, telling waiting: Mailbox<Void>?
@@ -74,7 +86,10 @@ package final class AddressBook: Sendable {
             let begins =
                 names[text]?.isLookedUp != true
                 && names.values.count(where: \.isLookedUp) < Self.lookUpLimit
-            if begins { names[text, default: Name()].isLookedUp = true }
+            if begins {
+                names[text, default: Name()].isLookedUp = true
+                names[text]?.askedAtNanoseconds = Clock.monotonicNanoseconds()
+            }
             if let waiting { names[text, default: Name()].waiting.append(waiting) }
             return (names[text] ?? Name(), begins)
         }

@@ -72,6 +72,7 @@ struct ServeCommand {
         let gateway = try gateway()
         var node = NodeConfiguration(directory: store.path)
         node.listen = flags.nodeListen
+        node.unit = UnitChoice.running(Installation.serve.nodeUnit)
         node.security = try security(certificates.node)
         // Only a leader checks the token, and a member may never lead.
         if flags.nodeListen == nil { node.tokenCheck = greeting.makeTokenCheck() }

@@ -2,6 +2,7 @@ import Bytes
 import CommandLine
 import Consensus
 import Delivery
+import Diagnosis
 import Gateway
 import Linux
 import Records
@@ -78,6 +79,7 @@ enum ServerCommands {
     private static func runNode(in directory: String, _ arguments: Arguments) throws {
         var configuration = NodeConfiguration(directory: directory)
         configuration.listen = arguments.value("listen")
+        configuration.unit = UnitChoice.running(Installation.separate.nodeUnit)
         configuration.addresses = try arguments.value("nodes").map(Founding.members) ?? []
         configuration.settings = try replicaSettings(arguments)
         configuration.security = try TLSFlags.security(arguments)
@@ -188,6 +190,7 @@ enum ServerCommands {
         configuration.addresses = given ?? []
         configuration.isRehearsal = file.isRehearsal
         configuration.installation = UnitChoice.installation(data: nil)
+        configuration.unit = UnitChoice.running(Installation.separate.gatewayUnit)
         configuration.targetKey = try TargetKeyCommand.file(
             arguments, genesis: try required(arguments, "genesis"))
         configuration.genesisWord = TargetKeyCommand.word(try required(arguments, "genesis"))

@@ -21,6 +21,11 @@ enum UnitChoice {
         return installation
     }
 
+    /// `unit` if the package's units and systemd run this server.
+    static func running(_ unit: String) -> String? {
+        Environment.value(variable) != nil && SmallFile.exists("/run/systemd/system") ? unit : nil
+    }
+
     /// `isMember`: the settings make this `serve` one.
     static func checkServe(_ root: String, isMember: Bool) throws {
         guard let path = Environment.value(variable), SmallFile.exists(path), !isMember,

@@ -34,6 +34,8 @@ package struct ClusterView: StatusObject {
     package var reportedInstallation: Installation?
     /// Set while the nodes outvote the clock of a separate gateway.
     package var gatewayClockAheadMilliseconds: Int64?
+    /// Those of a separate gateway.
+    package var restartObstacles: RestartObstacles = .init()
     package var exclusion: HostExclusion?
     /// Whether the hosts of `--cluster-hosts` refuse events until three of them vote.
     package var isFounding: Bool = false
@@ -104,6 +106,7 @@ package struct ClusterView: StatusObject {
         coder.optional("file_system", &fileSystem)
         coder.optional("installation", &reportedInstallation)
         coder.optional("gateway_clock_ahead_ms", &gatewayClockAheadMilliseconds)
+        coder.member("restart_obstacles", &restartObstacles, unless: RestartObstacles())
         coder.optional("host_excluded", &exclusion)
         coder.member("founding", &isFounding, unless: false)
         coder.member("setup_findings", &setupFindings, unless: [])

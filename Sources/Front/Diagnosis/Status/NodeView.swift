@@ -84,6 +84,7 @@ package struct NodeView: StatusObject {
     /// The hosts of the cluster that this one was restored from, which have just connected to the node.
     /// The id is 0 for a gateway, and the address has no port.
     package var oldHosts: [Peer] = []
+    package var restartObstacles: RestartObstacles = .init()
     /// The gateway's diagnosis, for other programs. Commands derive it from the other members.
     package var isPositionKnown: Bool?
     package var confirmedSequence: UInt64?
@@ -135,6 +136,7 @@ package struct NodeView: StatusObject {
         coder.member("link_refused", &isLinkRefused, unless: false)
         coder.member("restored_as_new_cluster", &wasRestored, unless: false)
         coder.member("old_hosts", &oldHosts, unless: [])
+        coder.member("restart_obstacles", &restartObstacles, unless: RestartObstacles())
         coder.optional("position_known", &isPositionKnown)
         coder.optional("confirmed_sequence", &confirmedSequence)
         coder.optional("summary", &summary)

@@ -80,6 +80,9 @@ enum NodeStatusJSON {
             )
             return peer
         }
+        guard showsAddresses else { return }
+        view.restartObstacles = RestartObstacles(
+            disabledUnit: host.disabledUnit, unresolvedAddresses: host.unresolvedAddresses)
     }
 
     private static func addSigning(_ status: NodeStatus, to view: inout NodeView) {
