@@ -62,7 +62,8 @@ package enum TokenSource {
                 login().map { "add --as \(ShellWord.quoted($0)) to use that saved login, " } ?? ""
             throw UsageError(
                 "no token: \(saved)give --token-file FILE, or set DAYBOOK_TOKEN. The administrator's token "
-                    + "is the file admin-token in the server's data directory"
+                    + "is the file admin-token: in the data directory of `daybook serve`, or where `daybook setup` "
+                    + "or `daybook init cluster` wrote it"
             )
         }
         let token = text.split(whereSeparator: \.isWhitespace)

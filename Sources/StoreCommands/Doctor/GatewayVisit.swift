@@ -262,10 +262,18 @@ struct GatewayVisit {
                 Installation.serve.restart(.gateway).command
             )
         }
+        let isEnabled = { (unit: String) in
+            SmallFile.exists("/etc/systemd/system/multi-user.target.wants/\(unit).service")
+        }
+        let enabled = [Installation.separate, .serve].map(\.gatewayUnit).first(where: isEnabled)
+        if enabled == nil, isEnabled(Installation.separate.nodeUnit) {
+            return (
+                " This host has a node, but no enabled gateway: name a gateway's address.",
+                "daybook doctor --to URL"
+            )
+        }
         let service: String? =
-            [Installation.separate, .serve].map(\.gatewayUnit).first {
-                SmallFile.exists("/etc/systemd/system/multi-user.target.wants/\($0).service")
-            }
+            enabled
             ?? (SmallFile.exists("/run/\(Installation.serve.gatewayUnit)")
                 ? Installation.serve.gatewayUnit : nil)
         return service.map {

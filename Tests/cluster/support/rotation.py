@@ -22,6 +22,8 @@ PATTERNS = (
     "gateway/test_slow_uploads.py",
     "sources/test_collect_sftp.py",
     "gateway/test_conformance.py",
+    "hosts/test_gateway_host.py",
+    "hosts/test_returning_hosts.py",
 )
 
 
