@@ -6,18 +6,12 @@ import time
 import pytest
 from support.booted import CLIENT, DEADLINE_SECONDS, Network
 from support.client_site import DATA, SETTINGS, SHARED_LINES, ClientSite, status, until_found
-from support.guides import guide, replaced
+from support.guides import guide
 from support.harness import until
 from support.invited_hosts import NAMES, SHARED_NAME
 from support.name_server import NameServer
 from support.ntfy import ntfy_server
 from support.three_hosts import ADDRESSES, DB1, DB2, DB3
-
-# Runs `recover` once for each directory.
-ONE_AT_A_TIME = {
-    "daybook recover old-cluster/*": "for old in old-cluster/*; do daybook recover $old",
-    "admin-token)": "admin-token; done)",
-}
 
 
 @pytest.fixture(scope="module")
@@ -123,7 +117,7 @@ def test_old_hosts_that_boot_after_a_restore_are_reported_by_both_sides(site, ph
 
     # The second command runs on what the first has left, and does no harm.
     for finding in (returned, replacement):
-        survivor.run(replaced(finding["command"], ONE_AT_A_TIME) + "\nrm -r old-cluster")
+        survivor.run(finding["command"] + "\nrm -r old-cluster")
         rows = [json.loads(line) for line in survivor.run("daybook replay 2> /dev/null").splitlines()]
         assert sorted(row["unique_id"] for row in rows) == events
     old[0].reboot()

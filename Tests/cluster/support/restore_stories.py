@@ -14,6 +14,7 @@ from http.server import BaseHTTPRequestHandler
 from typing import Any
 
 from read_segments import load_manifest
+
 from support.cluster import TIMEOUT, Cluster
 from support.harness import until
 from support.receivers import Receiver
