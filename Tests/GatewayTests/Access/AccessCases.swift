@@ -329,7 +329,7 @@ enum AccessCases {
         AccessCase(route: "POST /v1/compactions/stop"),
         AccessCase(
             route: "POST /v1/cluster/recoveries",
-            body: #"{"from":1,"until":2,"recorded_until":"2026-11-02T06:00:00Z"}"#),
+            body: #"{"from":1,"until":2,"recorded_until":"2026-11-02T06:00:00.000000Z"}"#),
         AccessCase(
             route: "POST /v1/erasures/marks",
             body: #"{"marks":["\#(String(repeating: "ab", count: 32))"],"until":1,"reason":"r"}"#),

@@ -118,7 +118,7 @@ class TestEveryChange:
         walk("POST /v1/cluster/settings", {"watch_backups": False}, "", watch_backups=(True, False))
         walk("POST /v1/cluster/backups", {"destination": "db1:/backup", "sequence": 1}, "")
         walk("POST /v1/cluster/backups/retire", {"destination": "db1:/backup"}, "")
-        walk("POST /v1/cluster/recoveries", {"from": 0, "until": 0, "recorded_until": "2026-11-02T06:00:00Z"}, "")
+        walk("POST /v1/cluster/recoveries", {"from": 0, "until": 0, "recorded_until": "2026-11-02T06:00:00.000000Z"}, "")
         setting = {"policy": "latest", "every_seconds": 86400, "confirm": True}
         walk("POST /v1/retention", setting, "", policy=(None, "latest"))
         walk("DELETE /v1/retention", None, "", interval_seconds=(86400, None))

@@ -98,7 +98,9 @@ enum RecoveryRoutes {
         let (from, until) = (sequence(.from, &reader, bytes), sequence(.until, &reader, bytes))
         let time = reader.text(.recordedUntil)
         let end = time.flatMap { RFC3339.timestamp($0) }
-        if time != nil, end == nil { reader.fault(.recordedUntil, .notATime, "as in RFC 3339") }
+        if time != nil, end == nil {
+            reader.fault(.recordedUntil, .notATime, "such as 2026-11-02T06:00:00.000000Z")
+        }
         var record = RecoveryRecord(
             sequences: from..<max(from, until), historyEnd: end ?? .absent,
             skipsErasures: reader.flag(.withoutErasures) ?? false)
