@@ -4,7 +4,7 @@ import JSON
 /// it, because the old stores may be deleted by then.
 package struct RecoveryRecord: Equatable, Sendable {
     package static let action: String = "cluster/recover"
-    /// Further writers and open runs are left out.
+    /// Further clusters, writers and open runs are left out.
     package static let listLimit: Int = 100
 
     package struct WriterCount: Equatable, Sendable {
@@ -24,6 +24,8 @@ package struct RecoveryRecord: Equatable, Sendable {
     package var historyEnd: Timestamp
     /// Whether the administrator left erasures of the old stores undone.
     package var skipsErasures: Bool
+    /// The public names of the old stores' clusters.
+    package var clusters: [String] = []
     package var writers: [WriterCount] = []
     /// The recovered starts that users had posted, and that have no stop.
     package var openRuns: [Sequence] = []
@@ -44,6 +46,7 @@ package struct RecoveryRecord: Equatable, Sendable {
         self.init(
             sequences: Sequence(from)..<Sequence(until), historyEnd: end,
             skipsErasures: json.isTrue("without_erasures", root))
+        clusters = json.texts("clusters", root)
     }
 
     /// The event's details, which are also the body of the request that records it.
@@ -54,6 +57,7 @@ package struct RecoveryRecord: Equatable, Sendable {
         object.member("until", sequences.upperBound.value, to: &json)
         object.member("recorded_until", RFC3339.text(historyEnd), to: &json)
         object.member("without_erasures", skipsErasures, to: &json)
+        object.member("clusters", Array(clusters.prefix(Self.listLimit)), to: &json)
         let counts = writers.prefix(Self.listLimit).map { "\($0.id):\($0.revisions)" }
         object.member("writers", counts, to: &json)
         object.member("open_runs", openRuns.prefix(Self.listLimit).map { "\($0)" }, to: &json)

@@ -12,7 +12,7 @@ package struct DifferenceSummary {
     package static let copying: String =
         "`restore --rehearsal` it to a new directory, `export` the events there, and `append --no-alerts` them here"
 
-    private let path: String
+    package let path: String
     private var counts: (revisions: UInt64, erasures: UInt64, holds: UInt64, revocations: UInt64) =
         (0, 0, 0, 0)
     /// One line for each kind of thing that `recover` brings back.
@@ -57,7 +57,10 @@ package struct DifferenceSummary {
                         + "store lacks, and that clients could post again",
                 Self.list(holds, Counted.text(holds.count, "legal hold")),
                 Self.list(revoked, Counted.text(revoked.count, "revocation")),
-            ].compactMap(\.self) + found.stops.map { "a receiver less, so \($0.text)" }
+            ].compactMap(\.self)
+            + found.stops.map {
+                "the removal of a receiver from \($0.sender). It gets data until `recover` has run"
+            }
         manual = Self.losses(found, path)
         changes = Self.lines(of: found.changes)
     }
@@ -143,6 +146,16 @@ package struct DifferenceSummary {
 }
 
 extension OutboundStop {
+    package var sender: String {
+        switch self {
+        case .pauseSink(let name, _): "the sink \(name)"
+        case .muteMonitor(let name): "the monitor \(name)"
+        case .replaceAlertRules: "the alert rules"
+        case .limitNotify: "Daybook's own problems"
+        case .deleteMailServer: "the mail settings"
+        }
+    }
+
     /// The effect, and how to end it.
     package var text: String {
         switch self {

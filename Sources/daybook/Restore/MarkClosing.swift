@@ -19,6 +19,8 @@ struct MarkClosing {
     private(set) var remaining: [Digest]
     private(set) var closedCount: Int = 0
     private(set) var refusedCount: Int = 0
+    /// The outcomes of the refused marks, such as `held`.
+    private(set) var refusals: Set<String> = []
     /// The unique_ids that a client has posted meanwhile, which need an ordinary erasure.
     private(set) var postedIDs: [String] = []
 
@@ -70,6 +72,7 @@ struct MarkClosing {
         let settled = zip(marks, outcomes).filter { $1 != "outdated" }
         closedCount += settled.count { $1 == "erased" }
         refusedCount += settled.count { $1 != "erased" }
+        refusals.formUnion(settled.map(\.1).filter { $0 != "erased" })
         remaining.removeAll(where: Set(settled.map(\.0)).contains)
     }
 }

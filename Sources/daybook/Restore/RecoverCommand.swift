@@ -69,7 +69,7 @@ enum RecoverCommand {
         do {
             if skipsErasures { plan = try sources.compare(through: end, skipsErasures: true) }
             try recovery.repeatChanges(plan, erases: !skipsErasures)
-            if !arguments.isSet("without-events") {
+            if !arguments.isSet("without-events"), !recovery.hasLiveDroppedSink {
                 try reading { try recovery.postMissing(plan.difference.events) }
                 if recovery.end > 0 {
                     plan = try sources.compare(through: recovery.end, skipsErasures: skipsErasures)

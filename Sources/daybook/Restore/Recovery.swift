@@ -16,6 +16,8 @@ struct Recovery {
     private var displacedCount: Int = 0
     private var changeCount: Int = 0
     private var warnings: Warnings = .init()
+    /// Whether a sink could not be paused, and would deliver the recovered events.
+    private(set) var hasLiveDroppedSink: Bool = false
     private(set) var refusedCount: Int = 0
     /// The sequence after the newest revision that a response has named; 0 without one.
     private(set) var end: UInt64 = 0
@@ -39,10 +41,23 @@ struct Recovery {
     /// after them, and that would refuse them.
     mutating func repeatChanges(_ plan: RecoveryPlan, erases: Bool) throws {
         for found in plan.difference.stores {
-            for stop in found.stops { try send(stop.request, about: "not done (\(stop.text))") }
+            for stop in found.stops {
+                if try send(stop.request, about: stop.sender) {
+                    StandardStream.output.write(Printable.text(stop.text) + "\n")
+                } else if case .pauseSink = stop {
+                    hasLiveDroppedSink = true
+                }
+            }
             try repeatRevocations(found)
         }
-        if erases { try repeatErasures(plan) }
+        if erases {
+            try repeatErasures(plan)
+        } else if case let count = plan.erasures.count, count > 0 {
+            Warnings.print(
+                "warning: clients can still post \(Counted.text(count, "erased event")) again, which only "
+                    + "the old store had. To prevent that, run `daybook recover` on the server's directory without the flag"
+            )
+        }
         for found in plan.difference.stores { try repeatHolds(found) }
     }
 
@@ -80,7 +95,9 @@ struct Recovery {
         if case let count = closing.remaining.count + closing.refusedCount, count > 0 {
             Warnings.print(
                 "warning: clients can still post \(Counted.text(count, "erased event")) again: "
-                    + (closing.remaining.isEmpty ? "there is a legal hold" : cause)
+                    + (closing.remaining.isEmpty
+                        ? "the server refused (\(closing.refusals.sorted().joined(separator: ", ")))"
+                        : cause)
                     + ". Keep the old store, and run the command again later")
         }
         var erasure = ErasureRun(

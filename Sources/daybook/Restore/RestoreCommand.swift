@@ -299,13 +299,20 @@ enum RestoreCommand {
         restored.parent.loss.addMembers(to: &object, &output)
         object.member("dropped_events", restored.parent.droppedEvents, to: &output)
         object.member("checklist", checklist.items, to: &output)
-        object.name("old_stores", to: &output)
-        var stores = JSONArrayWriter(to: &output)
-        for store in checklist.oldStores.summaries {
-            stores.element(to: &output)
-            store.appendJSON(command: checklist.oldStores.command, to: &output)
+        let backups = Set(source.otherBackups.map(\.path))
+        let lists: [(name: StaticString, isBackup: Bool)] = [
+            ("old_stores", false), ("other_backups", true),
+        ]
+        for (name, isBackup) in lists {
+            object.name(name, to: &output)
+            var stores = JSONArrayWriter(to: &output)
+            for store in checklist.oldStores.summaries
+            where backups.contains(store.path) == isBackup {
+                stores.element(to: &output)
+                store.appendJSON(command: checklist.oldStores.command, to: &output)
+            }
+            stores.close(to: &output)
         }
-        stores.close(to: &output)
         object.member("source", source.chosenPath, to: &output)
         if let aside { object.member("set_aside", aside, to: &output) }
         object.close(to: &output)

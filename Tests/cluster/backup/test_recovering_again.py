@@ -192,3 +192,25 @@ def test_a_recovery_whose_stores_are_partly_deleted_keeps_its_order(server, keep
     shutil.rmtree(min(server.data().glob("set-aside-*")))
     server.run(*replace(server, source=first if keeps_newer_store else second)[1])
     assert current(server) == {"pay": ["newer"]}
+
+
+def test_named_stores_give_their_erasures_although_a_set_aside_one_has_them_too(server):
+    post(server, "person")
+    back_up(server)
+    server.run("erase", "person", "--reason", "request", "--wait")
+    server.stop()
+    copies = [shutil.copytree(server.files(), server.directory / name) for name in ("old-1", "old-2")]
+    server.start_all()
+    post(server, "later")
+    replace(server)
+    server.run("recover", *copies, "--data", server.data())
+    assert "person" not in current(server)
+
+
+def test_backups_are_no_old_stores_in_json(server):
+    first = back_up(server)
+    post(server, "later")
+    second = back_up(server)
+    server.stop()
+    result = server.offline("restore", first, "--data", server.directory / "new", "--json").json
+    assert result["old_stores"] == [] and [row["path"] for row in result["other_backups"]] == [str(second)]

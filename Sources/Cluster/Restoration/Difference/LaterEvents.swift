@@ -207,11 +207,12 @@ package struct LaterEvents<Source: Disk> {
 
     /// The record of the recovered revisions that have none yet. `end` follows the last one that was posted.
     package func record(through end: Sequence, skipsErasures: Bool) -> RecoveryRecord {
-        let ends = history.oldIndices.filter { isRecovered[$0] }.map { history.stores[$0].end }
+        let stores = history.oldIndices.filter { isRecovered[$0] }.map { history.stores[$0] }
         var record = RecoveryRecord(
             sequences: unrecorded.map { $0.lowerBound..<max($0.upperBound.advanced(by: 1), end) }
                 ?? .zero ..< .zero,
-            historyEnd: ends.max() ?? .absent, skipsErasures: skipsErasures)
+            historyEnd: stores.map(\.end).max() ?? .absent, skipsErasures: skipsErasures)
+        record.clusters = Set(stores.map { "\($0.log.clusterID.publicName)" }).sorted()
         record.writers = writers.map { .init(id: $0.id, revisions: $0.count) }
         record.openRuns = openRuns.values.compactMap(\.self).sorted()
         return record

@@ -63,12 +63,13 @@ package struct LostErasures {
                 && eraser.log.clusterID != history.inherited?.clusterID
             let isDeclined = present.recoveries.contains {
                 $0.skipsErasures && $0.historyEnd >= eraser.end
+                    && $0.clusters.contains("\(eraser.log.clusterID.publicName)")
             }
             if isInherited || isDeclined { all[index].undoneID = event.id }
             if let requestedStore,
                 history.stores[requestedStore].ledger.retention.isClosed(erasure.mark)
             {
-                all[index] = Erasure(mark: erasure.mark, store: requestedStore, id: event.id)
+                all[index].undoneID = nil
             }
             if skipsErasures { all[index].undoneID = event.id }
         }

@@ -21,11 +21,17 @@ package struct HistoryDifference<Source: Disk> {
             skipsErasures: skipsErasures)
         events = try LaterEvents(in: history, recovering: Set(recovered), erased: erasures.inForce)
         let stops = history.outboundStops
+        // The store that decides about an erasure or a receiver may be one that is not recovered.
+        let holders = erasures.all.map { erasure in
+            recovered.first { history.stores[$0].ledger.retention.isClosed(erasure.mark) }
+        }
         for index in recovered {
             var store = try StoreDifference(of: index, in: history, after: stores)
             store.missing = (events.missing[index].eventCount, events.missing[index].revisionCount)
-            store.erasures = erasures.all.filter { $0.store == index }
-            store.stops = stops.filter { $0.store == index }.map(\.stop)
+            store.erasures = zip(erasures.all, holders).filter { $1 == index }.map(\.0)
+            store.stops = stops.filter {
+                recovered.contains($0.store) ? $0.store == index : index == recovered.first
+            }.map(\.stop)
             stores.append(store)
         }
     }

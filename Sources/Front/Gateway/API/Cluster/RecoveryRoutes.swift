@@ -16,7 +16,7 @@ enum RecoveryRoutes {
         parameters: [
             .required(.from, .integer), .required(.until, .integer),
             .required(.recordedUntil, .text(64)), .optional(.withoutErasures, .flag),
-            .optional(.writers, .texts), .optional(.openRuns, .texts),
+            .optional(.clusters, .texts), .optional(.writers, .texts), .optional(.openRuns, .texts),
         ], response: .json(.object([.required("recorded", .flag)]))
     ) { request, bytes, _, _ throws(Refusal) in
         try ProviderRoutes.requireAdministrator(request)
@@ -104,6 +104,9 @@ enum RecoveryRoutes {
         var record = RecoveryRecord(
             sequences: from..<max(from, until), historyEnd: end ?? .absent,
             skipsErasures: reader.flag(.withoutErasures) ?? false)
+        record.clusters = list(.clusters, "32 hexadecimal digits", &reader, bytes) {
+            Identifier($0) == nil ? nil : $0
+        }
         record.writers = list(.writers, "ID:COUNT", &reader, bytes) { text in
             let parts = text.split(separator: ":")
             guard parts.count == 2, parts[0].utf8.count <= 16, let count = UInt64(parts[1]) else {

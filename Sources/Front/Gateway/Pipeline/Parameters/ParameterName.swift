@@ -24,7 +24,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case code, verifier, issuerOfRedirect
     case destination, keep, verified, uploaded, sameDisk, watchBackups
     case digest, proof, key
-    case marks, writers, openRuns, withoutErasures
+    case marks, clusters, writers, openRuns, withoutErasures
 
     /// The name on the wire.
     package var text: String { Self.texts[Int(rawValue)] }
@@ -174,6 +174,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         case .proof: "proof"
         case .key: "key"
         case .marks: "marks"
+        case .clusters: "clusters"
         case .writers: "writers"
         case .openRuns: "open_runs"
         case .withoutErasures: "without_erasures"
