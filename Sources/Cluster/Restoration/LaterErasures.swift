@@ -72,6 +72,11 @@ package struct LaterErasures {
         return true
     }
 
+    /// The sinks that deliver as soon as the restored store is started.
+    package var runningSinks: [String] {
+        base.ledger.directory.sinks.filter { $0.sink?.pause != "" && !$0.wantsRemovals }.map(\.name)
+    }
+
     /// Leaves out the erasures with these marks.
     package mutating func remove(_ marks: Set<Digest>) {
         rows.removeAll { marks.contains($0.mark) }
@@ -79,9 +84,7 @@ package struct LaterErasures {
 
     private func sharedEnd(with other: Manifest) -> Sequence {
         if other.clusterID == base.manifest.clusterID { return base.manifest.nextSequence }
-        let seals = Set(other.segments.map(\.seal.timestamp.microseconds))
-        return base.manifest.segments.last { seals.contains($0.seal.timestamp.microseconds) }?
-            .nextSequence ?? .zero
+        return base.manifest.lastSegment(sharedWith: other)?.nextSequence ?? .zero
     }
 
     // MARK: Restoring

@@ -60,15 +60,20 @@ struct ErasureOffer {
         }
         let found =
             "The backup was followed by \(Counted.text(times.count, "erasure")) (\(Self.days(times)))"
+        let sinks = erasures.runningSinks.joined(separator: ", ")
+        let warning =
+            sinks.isEmpty
+            ? ""
+            : " Otherwise sinks (\(sinks)) may send them out at the start, before `recover` can run."
         let isAccepted =
             try arguments.value(Self.flag.name) == nil && StandardStream.input.isTerminal
-            ? InputLine.ask("\(found). Erase those events from the restored store too?")
+            ? InputLine.ask("\(found). Erase those events from the restored store too?\(warning)")
             : arguments.isSet(Self.flag.name)
         if isAccepted { accepted = erasures }
         checklist.append(
             isAccepted
                 ? "\(found). Those events are erased here too, and their bytes go after the start."
-                : "\(found). To apply them, restore again with --\(Self.flag.name) before you start Daybook."
+                : "\(found). To apply them, restore again with --\(Self.flag.name) before you start Daybook.\(warning)"
         )
     }
 

@@ -214,3 +214,35 @@ def test_backups_are_no_old_stores_in_json(server):
     server.stop()
     result = server.offline("restore", first, "--data", server.directory / "new", "--json").json
     assert result["old_stores"] == [] and [row["path"] for row in result["other_backups"]] == [str(second)]
+
+
+@pytest.mark.parametrize("flags", [(), ("--apply-erasures",)])
+def test_events_are_recovered_while_the_log_is_ahead_of_the_clock(server, flags):
+    server.advance(1)
+    post(server, "early")
+    server.stop()
+    server.clock.move(-86_400)
+    server.start_all()
+    post(server, "erased")
+    back_up(server)
+    names = {post(server, name)["unique_id"] for name in "abcde"}
+    server.call("POST", "/v1/erasures", {"unique_id": "erased", "reason": "request"})
+    server.run(*replace(server, *flags)[1])
+    assert current(server).keys() == {"early", *names}
+
+
+def test_a_sink_whose_target_has_moved_starts_paused(server):
+    for name in ("moved", "kept"):
+        server.run("target", "create", name, "--kind", "json", input="http://127.0.0.1:9/old")
+        server.run("sink", "create", name, "--kind", "json")
+    server.run("monitor", "create", "all", "--all-scripts", "--notify", "json:moved")
+    post(server, "erased")
+    back_up(server)
+    server.run("target", "update", "moved", input="http://127.0.0.1:9/new")
+    server.call("POST", "/v1/erasures", {"unique_id": "erased", "reason": "request"})
+    said = " ".join(replace(server)[0].split())
+    assert "the sink moved is paused" in said and "the monitor all is muted" in said and "the sink kept is paused" not in said
+    assert "may send them out at the start" in said
+    server.run("sink", "resume", "moved")
+    server.run("recover", server.data())
+    assert all(sink["state"] != "paused" for sink in server.status()["sinks"])

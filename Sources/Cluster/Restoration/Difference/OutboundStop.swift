@@ -70,12 +70,25 @@ extension StoreHistory {
             else { return }
             stops.append((store, found))
         }
+        // A stored target has a receiver's address, for the sink of its name and for monitors.
+        func compareTarget(_ name: String, _ stop: OutboundStop, resumedBy sender: String) {
+            let last = changes.last {
+                $0.action.hasPrefix("targets/") && $0.subject == name
+                    || "\($0.action.prefix { $0 != "/" })/\($0.subject)" == sender && $0.store == 0
+            }
+            guard let store = last?.store, store > 0, !stops.contains(where: { $0.stop == stop }),
+                let target = now.targets.row(named: name),
+                stores[store].ledger.directory.targets.row(named: name) != target
+            else { return }
+            stops.append((store, stop))
+        }
         for row in now.sinks where row.sink?.pause != "" {
+            let pause = OutboundStop.pauseSink(name: row.name, id: row.id)
             compare(["sinks/"], of: row.name) { then in
                 let old = then.sinks.first { $0.name == row.name }
-                return old.map(row.deliversLike) == true && old?.sink?.pause != ""
-                    ? nil : .pauseSink(name: row.name, id: row.id)
+                return old.map(row.deliversLike) == true && old?.sink?.pause != "" ? nil : pause
             }
+            compareTarget(row.name, pause, resumedBy: "sinks/\(row.name)")
         }
         for row in now.monitors.monitors where row.mutedUntil != OutboundStop.muteEnd {
             compare(["monitors/"], of: row.name) { then in
@@ -85,6 +98,10 @@ extension StoreHistory {
                     kept?.definition.delivery.targets.contains($0) == true
                 }
                 return isSame ? nil : .muteMonitor(name: row.name)
+            }
+            for target in row.definition.delivery.targets.compactMap({ ChatTarget($0)?.name }) {
+                compareTarget(
+                    target, .muteMonitor(name: row.name), resumedBy: "monitors/\(row.name)")
             }
         }
         compare(["alerts/"]) { then in

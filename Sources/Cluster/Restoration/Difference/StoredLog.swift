@@ -110,10 +110,9 @@ package struct StoredLog<Source: Disk> {
     }
 
     /// The first sequence at which the two logs differ, and the time of the last event that they share.
-    /// Two logs never record different events at one sequence in the same microsecond.
     func fork(from other: Self) throws -> (sequence: Sequence, time: Timestamp) {
-        let seals = Set(other.log.manifest.segments.map(\.seal.timestamp.microseconds))
-        let shared = log.manifest.segments.last { seals.contains($0.seal.timestamp.microseconds) }
+        let shared = log.manifest.lastSegment(sharedWith: other.log.manifest)
+        let end = log.manifest.lineageEnd(with: other.log.manifest)
         var fork = (
             sequence: shared?.nextSequence ?? .zero, time: shared?.seal.timestamp ?? .absent
         )
@@ -125,6 +124,7 @@ package struct StoredLog<Source: Disk> {
                 if case .pruned(let run) = stored {
                     last = (sequence.advanced(by: run.count - 1), run.lastRecordedAt)
                 }
+                guard last.sequence < end else { throw EndOfSharedLog() }
                 while last.sequence >= loadedEnd {
                     guard let file = files.popFirst() else { throw EndOfSharedLog() }
                     (times, loadedEnd) = (
