@@ -442,7 +442,8 @@ extension ClusterExamination {
         case "paused":
             return (
                 "Nothing is forwarded to it. Events that are removed before you resume it "
-                    + "will never reach it.",
+                    + "will never reach it. A restore pauses a sink that was deleted or changed after "
+                    + "the backup: check its receiver first, and delete it if it is not wanted.",
                 nil, daybook("sink resume \(name)")
             )
         case "failing":
