@@ -365,7 +365,11 @@ package struct Ledger {
             // The ciphertext that it deletes or replaces has to leave the segments.
             if directory.losesSecret(by: change) { retention.deletedUsers(at: header.index) }
         }
+        if case .directory(.setClock) = change, !rules.version.recordsClock {
+            throw .malformed(header.index, offset: start)
+        }
         let alertRules: MailRules = directory.mail.rules
+        let reading = directory.clockReading
         let applied = AppliedChange(
             version: directory.version + 1, time: header.timestamp, change: change,
             endsLostAccess: command.endsLostAccess,
@@ -374,6 +378,7 @@ package struct Ledger {
             throw .malformed(header.index, offset: start)
         }
         changes.append(applied)
+        if case .directory(.setClock) = change { correctAlerts(after: reading) }
         if case .directory(.mail(.rules)) = command.change {
             replacedAlertRules(alertRules, at: header.timestamp)
         }

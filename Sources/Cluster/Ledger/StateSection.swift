@@ -28,4 +28,5 @@ enum StateSection: UInt8 {
     case invitations = 163
     case readerRestart = 170
     case runAccount = 171
+    case clockReading = 172
 }

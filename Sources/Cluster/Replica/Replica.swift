@@ -280,6 +280,7 @@ package struct Replica {
         archive.takeSealed(&log, &turn)
         reportDirectory(&turn)
         log.startServing(&turn)
+        log.reviewClock(&turn)
         proposeSessionUses(&turn)
         runIfDue(.bookkeeping, &turn)
         heed(&turn)

@@ -53,7 +53,7 @@ package struct BackupReport: Equatable, Sendable {
     package let directory: String
     package let trigger: Trigger
     /// The gateway's time. The log's own would stay ahead after a wrong clock was corrected.
-    package let time: Timestamp
+    package var time: Timestamp
     package let result: Result
 
     package init(host: String, directory: String, trigger: Trigger, time: Timestamp, result: Result)

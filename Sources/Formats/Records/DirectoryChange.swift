@@ -118,6 +118,9 @@ package enum DirectoryChange: Equatable, Sendable {
     case notify([String]?)
     case backup(BackupChange)
     case invitation(InvitationChange)
+    /// Bookkeeping: the leader's clock while the log's time is ahead of it, and nil once it has caught
+    /// up. From `LogRules.v8` on.
+    case setClock(Timestamp?)
 
     package var needsSixthRules: Bool {
         switch self {
@@ -192,6 +195,7 @@ package enum DirectoryChange: Equatable, Sendable {
         case 33:
             let id = SubscriptionID(try cursor.integer(bytes))
             self = .resetSubscription(id, to: try cursor.sequence(bytes))
+        case 34: self = .setClock(try cursor.optionalTime(bytes))
         case 45:
             let id = SubscriptionID(try cursor.integer(bytes))
             self = .changeSink(id, try SinkChange(&cursor, bytes))
@@ -248,6 +252,9 @@ package enum DirectoryChange: Equatable, Sendable {
         case .invitation(let change):
             bytes.append(126)
             change.append(to: &bytes)
+        case .setClock(let time):
+            bytes.append(34)
+            bytes.append(optional: time)
         default: appendRest(to: &bytes)
         }
     }

@@ -161,7 +161,7 @@ package struct DirectoryCommand: Equatable, Sendable {
     package var isBookkeeping: Bool {
         switch change {
         case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions),
-            .directory(.leases):
+            .directory(.leases), .directory(.setClock):
             true
         default: false
         }

@@ -8,7 +8,7 @@ package struct InvitationRow: Equatable, Sendable {
     /// SHA-256 of the secret in the printed line.
     package let secretDigest: Digest
     /// The end of fetching. The learner is promoted however long it takes to catch up.
-    package let expiresAt: Timestamp
+    package var expiresAt: Timestamp
     /// SHA-256 of the key of the host that fetched first.
     package var keyDigest: Digest?
 

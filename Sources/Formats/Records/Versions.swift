@@ -94,6 +94,15 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var recordsRunEnds: Bool { self >= .v8 }
     /// Every leader can count what readers would lose by a compaction.
     package var previewsReaderLosses: Bool { self >= .v8 }
+    /// While the log's time is ahead, the leader records its clock, and durations go by that.
+    package var recordsClock: Bool { self >= .v8 }
+    /// A pinged run's end also ends the watches of the starts that it repeated.
+    package var endsRetriedStarts: Bool { self >= .v8 }
+
+    /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
+    package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {
+        !recordsClock && milliseconds > 60_000
+    }
 
     package static func < (left: LogRules, right: LogRules) -> Bool {
         left.rawValue < right.rawValue

@@ -179,6 +179,16 @@ package struct Timestamp: Hashable, Comparable, Sendable {
         let (sum, isBeyond) = microseconds.addingReportingOverflow(Int64(distance))
         return Timestamp(microseconds: isBeyond ? (distance < 0 ? .min : .max) : sum)
     }
+
+    /// Negative if `other` is earlier.
+    package func microseconds(until other: Timestamp) -> Int {
+        Int(clamping: Int128(other.microseconds) - Int128(microseconds))
+    }
+
+    /// Whether this time is more than ten seconds after `clock`, which no drift or delay explains.
+    package func isFarAhead(of clock: Timestamp) -> Bool {
+        clock.microseconds(until: self) > 10_000_000
+    }
 }
 
 /// A reading of the monotonic clock in nanoseconds. Deciders are given it; they never ask for it.

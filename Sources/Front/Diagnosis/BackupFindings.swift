@@ -88,8 +88,9 @@ package struct BackupFindings {
         guard !backups.hasBackup, let oldest = examination.view.retention?.oldestEvent ?? nil
         else { return nil }
         let starts = [oldest.recordedAt, backups.restoredAt, backups.recordedSince]
+        // A start that lies as far in the future is that of a wrong clock, and delays nothing.
         return starts.compactMap(\.self).allSatisfy {
-            $0.advanced(byMicroseconds: Self.firstBackupMicroseconds) < examination.now
+            $0.microseconds(until: examination.now).magnitude > Self.firstBackupMicroseconds
         }
     }
 

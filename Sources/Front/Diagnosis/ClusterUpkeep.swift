@@ -162,6 +162,12 @@ extension ClusterExamination {
         let ahead = lags.isEmpty ? 0 : lags[(lags.count - 1) / 2]
         let clocks = lags.first ?? 0 >= Self.clockMilliseconds ? "all" : "most"
         guard ahead >= Self.clockMilliseconds else { return }
+        let rules = view.upgrade.flatMap { LogRules(rawValue: UInt32(clamping: $0.rules)) }
+        let delaysWaits = rules?.delaysWaits(whileAhead: ahead) ?? false
+        let remedy =
+            delaysWaits
+            ? ". Until the upgrade is finished, monitors and alert rules may stay silent, mutes may "
+                + "not hold, sessions last too long, and no heartbeat is sent." : "; wait."
         findings.append(
             Finding(
                 .logAhead,
@@ -170,9 +176,9 @@ extension ClusterExamination {
                     + "leader's clock was ahead.",
                 meaning:
                     "New events get times in the future until the clocks have caught up. "
-                    + "Compaction by age does not run while the gap exceeds 5 minutes. No "
-                    + "event is lost; wait.",
-                command: daybook("status")))
+                    + "Compaction by age does not run while the gap exceeds 5 minutes, and other "
+                    + "scheduled compactions may wait as long. No event is lost" + remedy,
+                command: daybook(delaysWaits ? "upgrade status" : "status")))
     }
 
     // MARK: Compactions and erasures

@@ -10,6 +10,7 @@ import pytest
 from support.cluster import SMALL_SEGMENTS, TIMEOUT
 from support.guides import guide, replaced
 from support.harness import require, until
+from support.outbound import Endpoint
 from support.stored_files import holding
 from support.tools import attempt, run_tool
 from support.wire import CREATE, Connection, ask, event
@@ -467,3 +468,25 @@ def test_a_restore_keeps_keys_only_with_the_tokens(cluster, scratch):
         cluster.start_all()
         assert pinger.ask("restored").status == status
     assert pinger.states("restored") == [("ok", 2)]
+
+
+def test_a_retried_start_raises_no_alert_of_a_rule(start_cluster):
+    with Endpoint() as receiver:
+        server = start_cluster(serve=True, fake_clock=True, flags=("--sink-allow", "127.0.0.1"))
+        server.run("target", "create", "ops", "--kind", "json", input=receiver.url())
+        server.call("POST", "/api/v1/alerts/update", {"rules": "alert = no stop_time after 1 h -> json:ops"})
+        pinger = Pinger(server)
+        pinger.send("slow/start", "named/start?rid=1", "hosts/start?host=other")
+        server.clock.move(50)
+        pinger.send("retried/start", "retried/start", "named/start?rid=2", "hosts/start", "slow/start")
+        # The state table has to bring the index of pinged runs back.
+        server.seal()
+        server.restart()
+        pinger.send("retried/0", "named/0?rid=2", "hosts/0", "slow/0", "last/start")
+        server.clock.move(3_700)
+
+        def alerted():
+            return [json.loads(request.body).get("script_name") for request in list(receiver.requests)]
+
+        until(lambda: "last" in alerted(), TIMEOUT, "the last alert")
+        assert sorted(filter(None, alerted())) == ["hosts", "last", "named", "slow"]

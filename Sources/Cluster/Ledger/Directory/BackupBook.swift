@@ -42,6 +42,11 @@ package struct BackupBook: Equatable, Sendable {
         rows.append(row)
     }
 
+    mutating func moveBack(to now: Timestamp) {
+        for offset in rows.indices { rows[offset].moveBack(to: now) }
+        restoredAt = restoredAt.map { min($0, now) }
+    }
+
     mutating func restart(restoredAt time: Timestamp) { (rows, restoredAt) = ([], time) }
 
     func appendSection(to bytes: inout [UInt8]) {
@@ -108,6 +113,12 @@ package struct BackupRow: Equatable, Sendable {
         if gap ?? .max >= Self.spacingMicroseconds {
             runs = runs.suffix(Self.runLimit - 1) + [report.time]
         }
+    }
+
+    fileprivate mutating func moveBack(to now: Timestamp) {
+        last.time = min(last.time, now)
+        if earlierSuccess?.time ?? now > now { earlierSuccess?.time = now }
+        runs = runs.map { min($0, now) }
     }
 
     fileprivate init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {

@@ -48,7 +48,8 @@ struct ChangedObjects {
             .backup, .invitation:
             return []
         // No credential is the author of these.
-        case .createSession, .signIn, .useSessions, .useSubscriptions, .leases, .knowOwners:
+        case .createSession, .signIn, .useSessions, .useSubscriptions, .leases, .knowOwners,
+            .setClock:
             return []
         }
     }

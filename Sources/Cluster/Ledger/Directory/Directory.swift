@@ -46,6 +46,8 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var knowsOwners = false
     /// Whether searches, reads and replays are on record.
     package internal(set) var recordsReads = false
+    /// nil unless the log's time is ahead of the clocks.
+    package internal(set) var clockReading: ClockReading?
     package internal(set) var version: UInt64 = 0
 
     package init() { indexApplications() }

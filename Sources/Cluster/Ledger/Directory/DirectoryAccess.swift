@@ -23,6 +23,7 @@ extension Directory {
         try findings.readSection(&cursor, bytes)
         try backups.readSection(&cursor, bytes)
         try invitations.readSection(&cursor, bytes)
+        clockReading = try ClockReading(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -43,6 +44,7 @@ extension Directory {
         findings.appendSection(to: &bytes)
         backups.appendSection(to: &bytes)
         invitations.appendSection(to: &bytes)
+        clockReading?.append(to: &bytes)
         return bytes
     }
 

@@ -17,7 +17,7 @@ extension Directory {
                 preconditionFailure("no change of the directory: \(change)")
             }
         if fits, case .directory(let change) = change {
-            FindingMessages.queue(after: change, in: &self, at: time)
+            FindingMessages.queue(after: change, in: &self, at: clock(at: time))
         }
         if fits { version += 1 }
         return fits
@@ -36,11 +36,15 @@ extension Directory {
         return true
     }
 
-    private mutating func apply(_ change: DirectoryChange, at time: Timestamp) -> Bool {
+    /// Users and subscriptions get the log's time, because theirs are compared with those of entries.
+    /// Everything else goes by the clock.
+    private mutating func apply(_ change: DirectoryChange, at logTime: Timestamp) -> Bool {
+        let time = clock(at: logTime)
         switch change {
-        case .createUser(let row): return create(row, at: time)
-        case .updateUser(let change): return update(change, at: time)
-        case .registerClient(let change): return register(change, at: time)
+        case .setClock(let clock): setClock(clock, at: logTime)
+        case .createUser(let row): return create(row, at: logTime)
+        case .updateUser(let change): return update(change, at: logTime)
+        case .registerClient(let change): return register(change, at: logTime)
         case .deleteUser(let id):
             removeSessions(in: .user(id))
             userTable.remove(id)
@@ -87,16 +91,16 @@ extension Directory {
         case .notify(let recipients): findings.notify = recipients
         case .backup(let change): backups.apply(change)
         case .invitation(let change): invitations.apply(change)
-        case .createSubscription(let row): return create(row, at: time)
+        case .createSubscription(let row): return create(row, at: logTime)
         case .deleteSubscription(let id):
             subscriptionTable.remove(id)
             sinkIDs.removeAll { $0 == id }
-        case .resetSubscription(let id, let position): reset(id, to: position, at: time)
+        case .resetSubscription(let id, let position): reset(id, to: position, at: logTime)
         case .useSubscriptions(let uses): for use in uses { note(use, at: time) }
         case .leases(let changes): for change in changes { note(change, at: time) }
         case .pauseSink(let id, let isPaused): pause(sink: id, isPaused, at: time)
-        case .changeSink(let id, let change): apply(change, to: id, at: time)
-        case .monitor(let change): apply(monitor: change, at: time)
+        case .changeSink(let id, let change): apply(change, to: id, at: logTime)
+        case .monitor(let change): apply(monitor: change, at: time, logTime: logTime)
         }
         return true
     }
@@ -154,7 +158,8 @@ extension Directory {
     private mutating func register(_ change: UserChange, at time: Timestamp) -> Bool {
         guard update(change, at: time) else { return false }
         if mail.rules.welcomes, let user = user(change.id) {
-            mail.owe(MailOrder(recipient: user.email, subject: .welcome(user.id)), at: time)
+            let order = MailOrder(recipient: user.email, subject: .welcome(user.id))
+            mail.owe(order, at: clock(at: time))
         }
         return true
     }

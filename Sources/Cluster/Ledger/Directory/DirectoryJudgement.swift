@@ -222,7 +222,8 @@ extension Directory {
         case .monitor(let change): try monitors.validate(change)
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
-        case .mail, .knowOwners, .useSubscriptions, .leases, .invitation: throw .permission
+        case .mail, .knowOwners, .useSubscriptions, .leases, .invitation, .setClock:
+            throw .permission
         default: preconditionFailure("\(change) is judged elsewhere")
         }
     }
@@ -349,7 +350,7 @@ extension DirectoryChange {
         case .pauseSink, .changeSink: ("sinks", "update")
         case .monitor(let change): change.permission
         case .createSubscription, .deleteSubscription, .resetSubscription: ("events", "subscribe")
-        case .useSubscriptions, .leases: nil
+        case .useSubscriptions, .leases, .setClock: nil
         }
     }
 }

@@ -85,7 +85,9 @@ extension Directory {
 
     /// Applies a change as the ledger did; false if it does not fit.
     package mutating func apply(_ applied: AppliedChange) -> Bool {
-        if applied.savesRememberMe { saveRememberMe(for: applied.change, at: applied.time) }
+        if applied.savesRememberMe {
+            saveRememberMe(for: applied.change, at: clock(at: applied.time))
+        }
         return apply(applied.change, at: applied.time, endingLostAccess: applied.endsLostAccess)
     }
 

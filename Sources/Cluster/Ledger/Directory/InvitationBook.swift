@@ -40,6 +40,11 @@ package struct InvitationBook: Equatable, Sendable {
         }
     }
 
+    mutating func moveBack(to now: Timestamp) {
+        let end = now.advanced(byMicroseconds: InvitationRow.lifetimeMicroseconds)
+        for offset in rows.indices { rows[offset].expiresAt = min(rows[offset].expiresAt, end) }
+    }
+
     func appendSection(to bytes: inout [UInt8]) {
         guard !rows.isEmpty else { return }
         bytes.append(StateSection.invitations.rawValue)

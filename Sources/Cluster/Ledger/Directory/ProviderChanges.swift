@@ -50,7 +50,7 @@ extension Directory {
     mutating func set(provider new: IdentityProvider?, at time: Timestamp) {
         let previousOrder = provider?.carriesLinksSince
         provider = new
-        // The order is compared with the times of sign-ins, so it gets the log's time too.
+        // The order is compared with the times of sign-ins, so it gets the leader's time too.
         if let order = new?.carriesLinksSince, order != previousOrder {
             provider?.carriesLinksSince = time
         }

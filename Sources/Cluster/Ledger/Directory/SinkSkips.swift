@@ -64,7 +64,8 @@ extension Directory {
         if case .resume(let from) = change, from > row.position, sink.history.isFull { throw .full }
     }
 
-    mutating func apply(_ change: SinkChange, to id: SubscriptionID, at time: Timestamp) {
+    mutating func apply(_ change: SinkChange, to id: SubscriptionID, at logTime: Timestamp) {
+        let time = clock(at: logTime)
         guard let row = subscription(id), var history = row.sink?.history else { return }
         switch change {
         case .update(let update):
@@ -79,7 +80,7 @@ extension Directory {
             }
             subscriptionTable.update(id) {
                 $0.position = from
-                $0.noteStart(at: time)
+                $0.noteStart(at: logTime)
             }
             pause(sink: id, false, at: time)
         case .resend(let sequences):

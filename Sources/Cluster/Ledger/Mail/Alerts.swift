@@ -35,6 +35,7 @@ struct Alerts: Equatable, Sendable {
     ) {
         if !watches.isEmpty, record.stopTime != nil {
             end(String(decoding: bytes.copy(record.uniqueID), as: UTF8.self), version)
+            if version.endsRetriedStarts { watches.removeStarts(retriedBy: record, in: bytes) }
         }
         if let marks, record.stopTime != nil, rules.alerts.contains(where: { $0.delay != nil }) {
             let id: UInt64 = marks.mark(of: bytes, in: record.uniqueID).start.0
@@ -105,6 +106,31 @@ struct Alerts: Equatable, Sendable {
 
     /// The event whose unique_id has this mark is erased.
     mutating func forgetStops(of mark: Digest) { stops.remove(id: mark.start.0) }
+
+    /// Shortens the waits that a wrong clock has made longer than their rules say.
+    mutating func moveBack(to now: Timestamp, _ rules: MailRules) {
+        reschedule(from: now, rules) { old, new in new < old }
+        quotas.removeAll { $0.endsAt > now.advanced(byMicroseconds: MailLimits.alertPeriod) }
+        uses.removeAll { $0.since > now }
+    }
+
+    /// Starts the waits again that have ended before `time`, as if their runs were recorded then.
+    mutating func renewEnded(at time: Timestamp, _ rules: MailRules) {
+        reschedule(from: time, rules) { old, _ in old < time }
+    }
+
+    private mutating func reschedule(
+        from start: Timestamp, _ rules: MailRules,
+        where isWrong: (_ old: Timestamp, _ new: Timestamp) -> Bool
+    ) {
+        var all = watches.sorted()
+        for (offset, watch) in all.enumerated() {
+            let delay = rules.alerts.first { $0.text == watch.rule }?.delay ?? 0
+            let end = start.advanced(byMicroseconds: delay)
+            if isWrong(watch.endsAt, end) { all[offset].endsAt = end }
+        }
+        watches = WatchTable(all)
+    }
 
     mutating func restart() { self = Alerts() }
 

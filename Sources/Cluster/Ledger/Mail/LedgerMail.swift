@@ -13,10 +13,20 @@ extension Ledger {
 
     /// Time has passed: an entry is stamped `time`.
     mutating func passAlerts(to time: Timestamp) {
-        guard let end = alerts.nextEnd, end <= time else { return }
+        guard let end = alerts.nextEnd, end <= directory.clock(at: time) else { return }
         var changes: [MailChange] = []
-        alerts.pass(to: time, marks: alertMarks, into: &changes)
+        alerts.pass(to: directory.clock(at: time), marks: alertMarks, into: &changes)
         derive(changes, at: time)
+    }
+
+    /// Does steps 2 and 3 of `ClockReading` for alerts. `previous` was the reading until this entry.
+    mutating func correctAlerts(after previous: ClockReading?) {
+        if let reading = directory.clockReading {
+            guard reading.settles(after: previous) else { return }
+            alerts.moveBack(to: reading.clock, directory.mail.rules)
+        } else if let previous {
+            alerts.renewEnded(at: previous.logTime, directory.mail.rules)
+        }
     }
 
     mutating func judgeAlerts(
@@ -26,7 +36,7 @@ extension Ledger {
         alerts.judge(
             record, in: entry.bytes.span, sequence: sequence, by: directory.mail.rules,
             rules.version, marks: alertMarks, countsRuns: directory.mail.countsRuns,
-            hasReserves: directory.mail.reservesWatches, at: time,
+            hasReserves: directory.mail.reservesWatches, at: directory.clock(at: time),
             into: &changes)
         derive(changes, at: time)
     }

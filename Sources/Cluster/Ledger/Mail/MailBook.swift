@@ -6,7 +6,7 @@ package import Records
 // - numbers of mail and of notifications rise and are never given twice
 // - mail of which an attempt failed, or that nobody tried in time, has a notification
 
-/// Bounds of mail. Times are the log's.
+/// Bounds of mail.
 package enum MailLimits {
     /// Mail that is owed at once. More is not: a notification says so.
     package static let owed = 1_000
@@ -35,7 +35,7 @@ package enum MailLimits {
 package struct OwedMail: Equatable, Identifiable, Sendable {
     package let id: UInt64
     package internal(set) var order: MailOrder
-    package let owedAt: Timestamp
+    package internal(set) var owedAt: Timestamp
     /// That failed.
     package internal(set) var attempts: UInt32 = 0
     /// When it is tried next.

@@ -1,3 +1,4 @@
+import Bytes
 import Records
 
 // Invariants:
@@ -8,7 +9,7 @@ import Records
 
 /// A run that has no stop_time yet, and one rule that waits for it.
 struct AlertWatch: Equatable, Sendable {
-    let endsAt: Timestamp
+    var endsAt: Timestamp
     let event: AlertedEvent
     let recipients: [String]
     /// The rule's text, whole.
@@ -26,6 +27,8 @@ struct WatchTable: Equatable, Sendable {
     /// Keys by unique_id: first as a string, which equals all its Unicode spellings, then as bytes.
     /// Rules before `LogRules.v4` compare ids in the first way.
     private var keys: [String: [[UInt8]: UInt64]] = [:]
+    /// The keys of runs that may be a `RetriedStart`, by application, script and host.
+    private var pingKeys: [[String]: Set<UInt64>] = [:]
     private(set) var nextSerial: UInt64 = 0
     private(set) var count: Int = 0
     /// The number of watches in each application.
@@ -73,6 +76,9 @@ struct WatchTable: Equatable, Sendable {
         runs[offset].insert(
             WatchedRun.Watch(endsAt: watch.endsAt, serial: nextSerial, event: event, rule: rule))
         nextSerial += 1
+        if RetriedStart.isPingWithoutRunID(Array(watch.event.uniqueID.utf8)) {
+            pingKeys[Self.job(of: watch.event), default: []].insert(runs[offset].key)
+        }
         tally(1, of: watch.event)
         siftUp(from: offset)
     }
@@ -91,6 +97,31 @@ struct WatchTable: Equatable, Sendable {
         for key in keys(of: uniqueID, version) {
             if let offset = offsets[key] { removeRun(at: offset) }
         }
+    }
+
+    /// Removes the runs of the same job that the stopped run in `record` has repeated.
+    mutating func removeStarts(retriedBy record: RecordView, in bytes: Span<UInt8>) {
+        guard !pingKeys.isEmpty, bytes.copy(record.fileName) == RetriedStart.fileName else {
+            return
+        }
+        let job = [record.application, record.scriptName, record.hostName].map {
+            String(decoding: bytes.copy($0), as: UTF8.self).cut(toBytes: AlertedEvent.textBytes)
+        }
+        for key in pingKeys[job]?.sorted() ?? [] {
+            guard let offset = offsets[key] else { continue }
+            visitCount += 1
+            // Only watched revisions count, because a state table has no others.
+            let isRetried = runs[offset].watches.map { runs[offset].events[$0.event] }.contains {
+                Self.job(of: $0) == job
+                    && RFC3339.timestamp($0.startTime).map(RetriedStart.retries(of:))?
+                        .contains(record.startedAt) == true
+            }
+            if isRetried { removeRun(at: offset) }
+        }
+    }
+
+    private static func job(of event: AlertedEvent) -> [String] {
+        [event.application, event.scriptName, event.hostName]
     }
 
     /// Takes the table's own runs back with other watches, whose serial numbers are below `nextSerial`.
@@ -144,6 +175,12 @@ struct WatchTable: Equatable, Sendable {
 
     private mutating func unindex(_ run: WatchedRun) {
         offsets[run.key] = nil
+        if offsets.isEmpty { pingKeys = [:] }
+        for event in run.events where !pingKeys.isEmpty {
+            let job = Self.job(of: event)
+            pingKeys[job]?.remove(run.key)
+            if pingKeys[job]?.isEmpty == true { pingKeys[job] = nil }
+        }
         keys[run.uniqueID]?[Array(run.uniqueID.utf8)] = nil
         if keys[run.uniqueID]?.isEmpty == true { keys[run.uniqueID] = nil }
     }

@@ -5,13 +5,14 @@ package import Records
 // - an open incident has a monitor, and no other open incident has its key
 // - a report is applied whole, together with its position and its messages, or not at all
 
-/// A monitor with what the log adds to its definition. Times are the log's.
+/// A monitor with what the log adds to its definition.
 package struct MonitorRow: Equatable, Identifiable, Sendable {
     /// From 1, never given twice.
     package let id: UInt64
     package internal(set) var definition: MonitorDefinition
+    /// The log's time, like `checkedThrough`.
     package let createdAt: Timestamp
-    /// When its rule was last changed.
+    /// When its rule was last changed, by the leader's clock.
     package internal(set) var changedAt: Timestamp
     /// Due times until then have been compared with its runs.
     package internal(set) var checkedThrough: Timestamp
@@ -129,12 +130,14 @@ package struct MonitorBook: Equatable, Sendable {
     }
 
     /// Returns the messages that it causes. A change of an unknown monitor does nothing.
-    mutating func apply(_ change: MonitorChange, at time: Timestamp) -> [MailOrder] {
+    mutating func apply(_ change: MonitorChange, at time: Timestamp, logTime: Timestamp)
+        -> [MailOrder]
+    {
         revision += 1
         var notices = NoticeBatch()
         switch change {
-        case .create(let definition): create(definition, at: time)
-        case .update(let definition): update(definition, at: time, &notices)
+        case .create(let definition): create(definition, at: time, logTime: logTime)
+        case .update(let definition): update(definition, at: time, logTime: logTime, &notices)
         case .delete(let name): delete(at: time, &notices) { $0.name == name }
         case .mute(let name, let until):
             guard let offset = offset(of: name) else { break }
@@ -159,19 +162,22 @@ package struct MonitorBook: Equatable, Sendable {
         return notices.orders
     }
 
-    private mutating func create(_ definition: MonitorDefinition, at time: Timestamp) {
+    private mutating func create(
+        _ definition: MonitorDefinition, at time: Timestamp, logTime: Timestamp
+    ) {
         guard offset(of: definition.name) == nil else { return }
         monitorCount += 1
         let row = MonitorRow(
-            id: monitorCount, definition: definition, createdAt: time, changedAt: time,
-            checkedThrough: time)
+            id: monitorCount, definition: definition, createdAt: logTime, changedAt: time,
+            checkedThrough: logTime)
         monitors.insert(row, at: monitors.partitionPoint { $0.name < definition.name })
         namesByID[row.id] = row.name
     }
 
     /// Open incidents stay. The gateway that evaluates closes those that the new rule does not find.
     private mutating func update(
-        _ definition: MonitorDefinition, at time: Timestamp, _ notices: inout NoticeBatch
+        _ definition: MonitorDefinition, at time: Timestamp, logTime: Timestamp,
+        _ notices: inout NoticeBatch
     ) {
         guard let offset = offset(of: definition.name) else { return }
         // A target that is removed would never hear of their end.
@@ -184,7 +190,7 @@ package struct MonitorBook: Equatable, Sendable {
         }
         if monitors[offset].definition.rule != definition.rule {
             unjudged.noteChange(of: row, to: definition.rule)
-            (monitors[offset].changedAt, monitors[offset].checkedThrough) = (time, time)
+            (monitors[offset].changedAt, monitors[offset].checkedThrough) = (time, logTime)
             monitors[offset].coverage = nil
         }
         monitors[offset].definition = definition
@@ -325,7 +331,22 @@ package struct MonitorBook: Equatable, Sendable {
         notices.add(incident.announcedAt == nil ? .opened : .reminder, incident, of: row)
     }
 
-    // MARK: A restore
+    // MARK: A wrong clock, and a restore
+
+    /// Moves the times that a wrong clock has put after `now` back to it.
+    mutating func moveBack(to now: Timestamp) {
+        let before = self
+        for offset in monitors.indices {
+            monitors[offset].changedAt = min(monitors[offset].changedAt, now)
+        }
+        for (key, row) in dismissals where row.dismissedAt > now {
+            dismissals[key]?.dismissedAt = now
+        }
+        quietTimes.moveBack(to: now)
+        unjudged.rewind(monitors, to: now)
+        incidents.rewind(to: .greatest, at: now)
+        if self != before { revision += 1 }
+    }
 
     /// Rewinds the monitors for a new cluster on a log that ends before `end`: later sequences will
     /// belong to other events. No time stays after `time`, because the old log's clock may have

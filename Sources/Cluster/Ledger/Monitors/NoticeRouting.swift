@@ -14,10 +14,10 @@ extension Directory {
         for order in orders where !order.isOfIncidents { mail.owe(order, at: time) }
     }
 
-    mutating func apply(monitor change: MonitorChange, at time: Timestamp) {
+    mutating func apply(monitor change: MonitorChange, at time: Timestamp, logTime: Timestamp) {
         var old: MonitorRow?
         if case .update(let definition) = change { old = monitors.monitor(named: definition.name) }
-        send(monitors.apply(change, at: time), at: time)
+        send(monitors.apply(change, at: time, logTime: logTime), at: time)
         if let old, mail.keepsNotices { retarget(from: old, at: time) }
         mail.keepNotices(of: monitors)
     }

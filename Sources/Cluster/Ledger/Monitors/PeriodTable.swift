@@ -10,7 +10,7 @@ package struct PeriodTable: Equatable, Sendable {
     /// Periods of one monitor with the same cause. Beyond it the one that was added first goes.
     package static let limit: Int = 32
 
-    /// The log's time of the last report or release of the lease; nil while the table is off.
+    /// The time of the last report or release of the lease; nil while the table is off.
     package private(set) var evaluatedAt: Timestamp?
     /// Keyed by monitor, like `scheduledAt`.
     package private(set) var periods: [UInt64: [UnjudgedPeriod]] = [:]
@@ -75,7 +75,7 @@ package struct PeriodTable: Equatable, Sendable {
         (periods[monitor], scheduledAt[monitor]) = (nil, nil)
     }
 
-    /// Forgets times that a restored log's clock had put after `time`.
+    /// Forgets times that a wrong clock, or a restored log's, had put after `time`.
     mutating func rewind(_ monitors: [MonitorRow], to time: Timestamp) {
         evaluatedAt = evaluatedAt.map { min($0, time) }
         scheduledAt = scheduledAt.mapValues { min($0, time) }

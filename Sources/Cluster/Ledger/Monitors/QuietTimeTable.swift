@@ -5,8 +5,7 @@ package struct QuietTimeRow: Equatable, Identifiable, Sendable {
     /// From 1, never given twice.
     package let id: UInt64
     package let monitor: UInt64
-    /// The log's time.
-    package let createdAt: Timestamp
+    package fileprivate(set) var createdAt: Timestamp
     package let time: QuietTime
 
     /// A quiet time excuses nothing from before it was added.
@@ -37,6 +36,10 @@ package struct QuietTimeTable: Equatable, Sendable {
         guard id(of: time, monitor: monitor) > count else { return }
         count += 1
         rows.append(QuietTimeRow(id: count, monitor: monitor, createdAt: now, time: time))
+    }
+
+    mutating func moveBack(to now: Timestamp) {
+        for offset in rows.indices { rows[offset].createdAt = min(rows[offset].createdAt, now) }
     }
 
     @discardableResult

@@ -52,6 +52,7 @@ extension ReplicatedLog {
                 guard let isLate = isLateStart(item, after: current, &turn) else {
                     return turn.failure == nil ? .unread : nil
                 }
+                if batch.isEmpty, ledger.hasAlerts { recordClock(&turn) }
                 let added = take(
                     item.record, bytes, revision: revision, owner: owner,
                     foreignOwner: foreignOwner, isLateStart: isLate)

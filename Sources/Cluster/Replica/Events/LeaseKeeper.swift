@@ -166,7 +166,7 @@ extension Replica {
     ) {
         guard log.serves, keepsLeases else { return }
         chores.wake(.bookkeeping)
-        let time: Timestamp = log.nextTimestamp(turn)
+        let time: Timestamp = log.nextClock(turn)
         for request in requests {
             leases.receive(request, from: client, log.ledger.directory, time: time, now: turn.now)
         }
@@ -187,7 +187,7 @@ extension Replica {
             mailing.reports.isEmpty
         else { return }
         let changes: [LeaseChange] = leases.takeChanges(
-            log.ledger.directory, time: log.nextTimestamp(turn), now: turn.now)
+            log.ledger.directory, time: log.nextClock(turn), now: turn.now)
         if !changes.isEmpty { leases.proposed = log.propose(.leases(changes), &turn) }
         leases.deadline = leases.nextDeadline
     }

@@ -62,7 +62,7 @@ extension Replica {
     mutating func proposeMail(_ turn: inout Turn) {
         mailing.deadline = nil
         guard log.serves, mailing.proposed <= log.ledger.applied else { return }
-        let time = log.nextTimestamp(turn)
+        let time = log.nextClock(turn)
         if let upgrade = log.ledger.neededAlertUpgrade { mailing.reports.insert(upgrade, at: 0) }
         if keepsLeases { mailing.reports.removeAll(where: \.isAboutLease) }
         let news = mailing.reports.filter { log.ledger.directory.isNews($0, at: time) }

@@ -29,7 +29,7 @@ extension Replica {
     /// comes back to life by a late report.
     mutating func proposeSessionUses(_ turn: inout Turn) {
         guard log.serves, !sessionUses.isEmpty else { return }
-        let time = log.nextTimestamp(turn)
+        let time = log.nextClock(turn)
         let uses = sessionUses.map { SessionUse(session: $0.key, usedAt: $0.value) }
             .filter { use in
                 guard log.ledger.directory.session(use.session) != nil else {

@@ -64,7 +64,7 @@ extension Replica {
     /// Proposes one entry for the uses that wait.
     mutating func proposeSubscriptionUses(_ turn: inout Turn) {
         guard log.serves, !subscribing.isEmpty else { return }
-        let time = log.nextTimestamp(turn)
+        let time = log.nextClock(turn)
         let uses = subscribing.take(now: turn.now).filter {
             isCurrent($0) && log.ledger.directory.isNews($0, at: time)
         }

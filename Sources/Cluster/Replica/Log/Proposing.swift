@@ -25,6 +25,7 @@ extension ReplicatedLog {
         _ kind: EntryKind, records: Int = 0, body: [UInt8] = [], _ turn: inout Turn
     ) -> LogIndex {
         closeBatch(&turn)
+        if kind == .directory { recordClock(&turn) }
         let previous = catalogue.lastHeader
         return propose(
             Entry(
@@ -131,6 +132,7 @@ extension ReplicatedLog {
                     && ledger.applied == consensus.lastPosition.index
         else { return }
         serves = true
+        proposedReading = ledger.directory.clockReading
         turn.hasNews = true
         turn.notices.append(.serving(consensus.term))
     }

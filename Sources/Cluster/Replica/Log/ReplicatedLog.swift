@@ -79,6 +79,8 @@ struct ReplicatedLog {
     /// The term that this node leads, once its no-operation entry is in the log.
     var leadership: Term?
     var batch = OpenBatch()
+    /// The newest reading of the clock in the log, whether or not it is applied.
+    var proposedReading: ClockReading?
     /// The directory command that is in the log and not applied. What it ends or closes is so at once.
     /// `directory` is its result, if it can take access away.
     var openCommand: (index: LogIndex, change: DirectoryCommand.Change, directory: Directory?)?

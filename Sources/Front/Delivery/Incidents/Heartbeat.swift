@@ -21,6 +21,8 @@ package struct Heartbeat: Sendable {
         package var hasMonitorProblem: Bool = false
         /// Whether messages fail to every recipient of Daybook's own problems.
         package var reachesNobody: Bool = false
+        /// Whether the log's time is ahead, under rules that measure durations by it.
+        package var isMisdated: Bool = false
 
         package init() {}
     }
@@ -71,6 +73,7 @@ package struct Heartbeat: Sendable {
         else { return "no leader serves this gateway" }
         guard !health.areDisksFull else { return "the disks are full" }
         guard !health.hasMonitorProblem else { return "a monitor is not evaluated" }
+        guard !health.isMisdated else { return "the log's time is ahead of the clocks" }
         guard !health.reachesNobody else { return "messages to the administrators fail" }
         let lease: LeaseRecord = monitors.leaseRecord
         let isHeldElsewhere: Bool = lease.until != .absent && lease.holder != gateway

@@ -61,7 +61,9 @@ package struct MonitorScheduler: Sendable {
         defer { lease = current }
         deadline = nil
         let isWanted: Bool = !book.monitors.isEmpty
-        if transition != .unchanged || !isWanted || engine?.isOutdated == true { dropEngine() }
+        // After the clock was set back, all that the engine waits for lies in the future.
+        let isStale = engine?.isOutdated == true || outages.wasSetBack
+        if transition != .unchanged || !isWanted || isStale { dropEngine() }
         guard isWanted else { return }
         if let request = current.request(rules: .v4, at: moment) { leaseRequests.append(request) }
         guard current.isMine else { return }

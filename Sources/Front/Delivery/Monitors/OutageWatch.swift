@@ -4,6 +4,8 @@ import Records
 ///
 /// Its own start counts as the end of an outage, because it cannot know what was before. It learns better
 /// if another gateway keeps the lease for longer than a dead one could.
+///
+/// A gap on either clock counts, because the monotonic one stands still while a machine is suspended.
 struct OutageWatch: Sendable {
     /// Without a leader for longer, posts have failed. An election takes less.
     static let outageNanoseconds: UInt64 = 10_000_000_000
@@ -12,6 +14,9 @@ struct OutageWatch: Sendable {
     private(set) var resumedAt: Timestamp = .absent
     /// When it began; nil if that was before this gateway started.
     private(set) var interruptedAt: Timestamp?
+    /// Whether the last call found the wall clock set back.
+    private(set) var wasSetBack: Bool = false
+    private var lastWall: Timestamp = .absent
     private var heardAt: Moment?
     /// Since when another gateway has held the lease.
     private var foreignSince: Instant?
@@ -19,8 +24,14 @@ struct OutageWatch: Sendable {
 
     /// Call it at least every few seconds. `takesEvents`: the cluster has a leader, and room on its disks.
     mutating func observe(takesEvents: Bool, isHeldByAnother: Bool, at moment: Moment) {
+        wasSetBack = lastWall.isFarAhead(of: moment.wall)
+        lastWall = moment.wall
         guard takesEvents else { return }
-        if heardAt.map({ moment.now.nanoseconds(since: $0.now) > Self.outageNanoseconds }) ?? true {
+        let hasGap = heardAt.map {
+            moment.now.nanoseconds(since: $0.now) > Self.outageNanoseconds
+                || moment.wall.isFarAhead(of: $0.wall) || $0.wall.isFarAhead(of: moment.wall)
+        }
+        if hasGap ?? true {
             (interruptedAt, resumedAt, isOwnStart) = (heardAt?.wall, moment.wall, heardAt == nil)
         }
         heardAt = moment

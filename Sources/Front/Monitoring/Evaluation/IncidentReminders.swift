@@ -3,7 +3,7 @@ import Records
 
 /// Decides when open incidents are announced: after a muting, and as reminders.
 ///
-/// The book decides by the log's time, which may differ from this gateway's. So an announcement also waits
+/// The book decides by the leader's clock, which may differ from this gateway's. So an announcement also waits
 /// for a period on this gateway's clock after the last one, and longer each time that the book ignored it.
 struct IncidentReminders: Sendable {
     private struct Attempt: Sendable {

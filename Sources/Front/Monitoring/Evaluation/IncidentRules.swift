@@ -229,7 +229,7 @@ struct IncidentRules {
                 let isSameRun = expected.lastRun?.sequence == incident.cause.run
                 let first = isSameRun ? expected.all.first : missed.first
                 if first <= dueAt || isSameRun && missed.schedule.loose != nil,
-                    !isOfOldRule(incident)
+                    !isOfOldRule(incident), !dueAt.isFarAhead(of: now)
                 {
                     return .stays
                 }

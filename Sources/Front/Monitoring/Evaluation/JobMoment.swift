@@ -20,7 +20,7 @@ struct EvaluationTime: Sendable {
 /// The circumstances in which a monitor judges a job.
 struct JobMoment {
     /// Longer than the 10 minutes between two flushes of a spool that the guide to jobs sets up.
-    private static let outageWait: Int = 15 * 60 * MonitorPeriod.second
+    static let outageWait: Int = 15 * 60 * MonitorPeriod.second
 
     let monitor: UInt64
     let criteria: JobCriteria

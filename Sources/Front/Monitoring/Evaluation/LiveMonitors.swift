@@ -191,8 +191,8 @@ struct LiveMonitors: Sendable {
             id: event.id, script: script, host: host,
             machine: TrackedRun.id(of: bytes.extracting(record.hostName)),
             name: TrackedRun.id(of: bytes.extracting(record.scriptName)),
-            recordedAt: item.recordedAt)
-        if record.suppressesAlerts { run.suppressedAt = item.recordedAt }
+            recordedAt: item.receivedAt)
+        if record.suppressesAlerts { run.suppressedAt = item.receivedAt }
         run.promisesEnd = run.isOpen && EndingWriter.hasWritten(record, in: bytes)
         run.mayBeRetried =
             key.fileName == RetriedStart.fileName

@@ -6,13 +6,17 @@ struct SliceRecords: Sendable {
     struct Item: Sendable {
         let record: RecordView
         let sequence: Sequence
+        /// The log's time.
         let recordedAt: Timestamp
+        /// The same, or an estimate by the clock if the log's time is ahead.
+        let receivedAt: Timestamp
     }
 
     let bytes: [UInt8]
     let items: [Item]
 
-    init(_ slice: Slice) throws(MonitorFault) {
+    /// A record that is dated after `now` has just arrived if it `isNew`, and otherwise when it happened.
+    init(_ slice: Slice, now: Timestamp, isNew: Bool) throws(MonitorFault) {
         guard slice.head.outcome == .found || slice.isGap else {
             throw MonitorFault("stored events are damaged")
         }
@@ -23,8 +27,11 @@ struct SliceRecords: Sendable {
                 let record = try? RecordView(
                     decoding: slice.rows.span, at: offset, end: slice.rows.count)
             else { throw MonitorFault("a node sent a malformed record") }
+            let estimate = isNew ? now : min(max(record.stoppedAt, record.startedAt), now)
             items.append(
-                Item(record: record, sequence: place.sequence, recordedAt: place.startedAt))
+                Item(
+                    record: record, sequence: place.sequence, recordedAt: place.startedAt,
+                    receivedAt: place.startedAt.isFarAhead(of: now) ? estimate : place.startedAt))
             offset = record.range.upperBound
         }
         bytes = slice.rows
@@ -82,7 +89,7 @@ struct LogFollower: Sendable {
         askedAt = nil
         guard let slice else { return }
         let records: SliceRecords
-        do throws(MonitorFault) { records = try SliceRecords(slice) } catch {
+        do throws(MonitorFault) { records = try SliceRecords(slice, now: time, isNew: true) } catch {
             fault = error
             return
         }

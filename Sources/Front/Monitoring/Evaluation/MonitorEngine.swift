@@ -143,7 +143,7 @@ package struct MonitorEngine: Sendable {
     ) {
         if self.resumedAt != resumedAt {
             (self.resumedAt, mustJudgeAll) = (resumedAt, true)
-            recorder.noteOutage(from: interruptedAt, until: resumedAt)
+            recorder.noteOutage(from: interruptedAt, until: resumedAt, logged: follower.logged)
         }
         observe(book)
         guard !isOutdated else { return }
@@ -258,14 +258,13 @@ package struct MonitorEngine: Sendable {
                 hasUnjudgedRemoval = true
             }
             if reloads.note(item, in: bytes.span, now: moment.now) {
-                recorder.noteRemoval(live, at: item.recordedAt)
+                recorder.noteRemoval(live, at: item.receivedAt)
             }
             return true
         }
-        recorder.noteEvent(recordedAt: item.recordedAt)
-        // The log's time stands ahead after a leader's clock has jumped.
+        recorder.noteEvent(recordedAt: item.receivedAt)
         let time = EvaluationTime(
-            now: min(item.recordedAt, moment.wall), wall: moment.wall, logged: item.recordedAt,
+            now: min(item.receivedAt, moment.wall), wall: moment.wall, logged: item.recordedAt,
             resumedAt: resumedAt)
         return live.apply(item, in: bytes.span, time, environment, book, &journal, work: &work)
     }
@@ -319,7 +318,8 @@ package struct MonitorEngine: Sendable {
             guard let row = book.monitor(state.id) else { continue }
             let isReplaced: Bool = live.states[state.id] != nil
             state.quietThrough = max(row.checkedThrough, isReplaced ? follower.logged : .absent)
-            state.isNew = !isReplaced && row.checkedThrough <= row.changedAt
+            let isUnseen = environment.rules.recordsClock && row.coverage == nil
+            state.isNew = !isReplaced && (isUnseen || row.checkedThrough <= row.changedAt)
             state.watch.createdAt = min(row.createdAt, row.changedAt)
             state.watch.scheduledAt = book.unjudged.scheduledAt(of: row)
             state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
@@ -350,12 +350,15 @@ package struct MonitorEngine: Sendable {
             announced.map { .announce($0) } + endsUnderMutes(book)
             + (isSettled
                 ? newCoverage(book, at: moment) + journal.warnings(book, calendar, now: moment.wall)
-                    + calendar.overIDs.prefix(IncidentJournal.reportLimit).map {
-                        .quietTimeOver(id: $0)
-                    } : [])
+                    + endedQuietTimes(book, now: moment.wall) : [])
         others += recorder.transitions(book, rules: environment.rules)
         let hasNews: Bool = !journal.queue.isEmpty || !others.isEmpty
-        let bound: UInt64 = book.position.map { $0.value + Self.unreportedLimit } ?? 0
+        // A successor could not tell when events arrived that are dated in the future.
+        let isMisdated =
+            follower.logged.isFarAhead(of: moment.wall)
+            && moment.now.nanoseconds(since: sentAt) >= 10 * Self.second
+        let limit: UInt64 = isMisdated ? 1 : Self.unreportedLimit
+        let bound: UInt64 = book.position.map { $0.value + limit } ?? 0
         guard hasNews || follower.cursor.value >= bound else { return }
         let position: Sequence = min(follower.cursor, loads.firstNeeded ?? follower.cursor)
         guard hasNews || position.value >= bound else { return }
@@ -368,6 +371,15 @@ package struct MonitorEngine: Sendable {
         }
         hostNews.noteSent(told, now: moment.now)
         reports.append(flight.report)
+    }
+
+    /// A quiet time that ended in the last outage stays for a while, in case the clock is wrong.
+    private func endedQuietTimes(_ book: MonitorBook, now: Timestamp) -> [MonitorReport.Transition]
+    {
+        let isUncertain = resumedAt.microseconds(until: now) < JobMoment.outageWait
+        return book.quietTimes.rows
+            .filter { $0.time.isOver(at: now) && !(isUncertain && $0.time.isOver(at: resumedAt)) }
+            .prefix(IncidentJournal.reportLimit).map { .quietTimeOver(id: $0.id) }
     }
 
     /// Whether the waiting transitions should join later ones in one message. They do not if that

@@ -25,10 +25,10 @@ struct LoadedRuns: Sendable {
     var isComplete: Bool = true
 
     mutating func keepTimes(of run: CountedRun, _ item: SliceRecords.Item, in bytes: Span<UInt8>) {
-        if item.record.suppressesAlerts { suppressed[item.sequence] = item.recordedAt }
+        if item.record.suppressesAlerts { suppressed[item.sequence] = item.receivedAt }
         reported[item.sequence] = run.reportedAt(item, in: bytes)
-        if run.startedAt < item.recordedAt.daysBefore(1) {
-            backdated[item.sequence] = item.recordedAt
+        if run.startedAt < item.receivedAt.daysBefore(1) {
+            backdated[item.sequence] = item.receivedAt
         }
         if run.isOpen, EndingWriter.hasWritten(item.record, in: bytes) {
             promisingEnds.insert(item.sequence)
@@ -143,8 +143,10 @@ struct MonitorLoader: Sendable {
                 reader.take(slice, end: end)
                 if let failure = reader.failure { throw MonitorFault(failure) }
                 if reader.isOver { takeHistories() }
-            case .records: takeRecords(try SliceRecords(slice), next: slice.head.next)
-            case .stops: takeStop(try SliceRecords(slice), next: slice.head.next)
+            case .records:
+                takeRecords(try SliceRecords(slice, now: now, isNew: false), next: slice.head.next)
+            case .stops:
+                takeStop(try SliceRecords(slice, now: now, isNew: false), next: slice.head.next)
             }
         } catch {
             result = .failure(error)
@@ -218,7 +220,7 @@ struct MonitorLoader: Sendable {
             let uniqueID: [UInt8] = bytes.span.copy(item.record.uniqueID)
             let isFirst: Bool = item.record.revision.value <= 1
             loaded.openRuns[item.sequence] = LoadedRuns.OpenRun(
-                id: TrackedRun.id(of: uniqueID.span), recordedAt: isFirst ? item.recordedAt : nil)
+                id: TrackedRun.id(of: uniqueID.span), recordedAt: isFirst ? item.receivedAt : nil)
             if !isFirst {
                 revised.append(Revised(run: run, uniqueID: uniqueID, until: item.sequence))
             }

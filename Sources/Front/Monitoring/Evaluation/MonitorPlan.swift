@@ -180,7 +180,7 @@ package final class MonitorPlan: Sendable {
         return CountedRun(
             sequence: item.sequence, startedAt: item.record.startedAt, duration: duration,
             isFailed: isFailed(item.record, in: bytes, recordedAt: item.recordedAt)
-        ).dated(recordedAt: item.recordedAt)
+        ).dated(recordedAt: item.receivedAt)
     }
 
     func isFailed(_ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp) -> Bool {

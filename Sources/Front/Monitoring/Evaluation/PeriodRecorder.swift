@@ -18,9 +18,11 @@ struct PeriodRecorder: Sendable {
 
     /// `from`: nil if the outage ended with this gateway's start. It then counts from the last sign of
     /// life. One that another evaluator has outlasted is left to that one.
-    mutating func noteOutage(from: Timestamp?, until: Timestamp) {
+    /// `logged` is the time of the newest event; it bounds the jump of a clock that was behind.
+    mutating func noteOutage(from: Timestamp?, until: Timestamp, logged: Timestamp) {
         noteCaughtUp()
-        guard let start = from ?? takenOverAt, takenOverAt ?? .absent < until else { return }
+        guard let first = from ?? takenOverAt, takenOverAt ?? .absent < until else { return }
+        let start = max(first, takenOverAt ?? first, logged < until ? logged : first)
         outage = UnjudgedPeriod(.outage, from: start, until: until)
     }
 

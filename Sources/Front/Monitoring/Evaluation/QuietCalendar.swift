@@ -27,15 +27,12 @@ package struct QuietCalendar: Sendable {
     private var ends: [Scope: Timestamp] = [:]
     /// No quiet time begins or ends within it.
     private var validity: Range<Timestamp> = .absent..<Timestamp.never
-    /// The quiet times that will not be in effect again.
-    private(set) var overIDs: [UInt64] = []
 
     package init() {}
 
     package mutating func update(_ book: MonitorBook, _ zones: TimeZones, now: Timestamp) {
         guard rows != book.quietTimes.rows || !validity.contains(now) else { return }
         (rows, ends) = (book.quietTimes.rows, [:])
-        overIDs = rows.filter { $0.time.isOver(at: now) }.map(\.id)
         var change = Timestamp.never
         for row in rows where !row.time.isOver(at: now) {
             let window = row.time.window(at: now, zones)

@@ -265,3 +265,12 @@ package struct HistoryReader: Sendable {
         return left.scriptName.lexicographicallyPrecedes(right.scriptName)
     }
 }
+
+extension RetriedStart {
+    /// The open runs among a host's last that are worth reading to see whether they have a `rid`.
+    fileprivate static func candidates(among runs: [CountedRun], of script: ScriptKey) -> [Sequence]
+    {
+        guard script.fileName == fileName else { return [] }
+        return runs.suffix(JobRuns.openLimit).filter(\.isOpen).suffix(16).map(\.sequence)
+    }
+}

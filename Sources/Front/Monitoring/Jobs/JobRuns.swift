@@ -79,7 +79,7 @@ extension CountedRun {
     /// `TrackedRun.reportedAt`. `item` is its record.
     func reportedAt(_ item: SliceRecords.Item, in bytes: Span<UInt8>) -> Timestamp? {
         guard isFailed, let notes = item.record.notes else { return nil }
-        return RunNotes(bytes.copy(notes)).reportedAt(after: startedAt, recordedAt: item.recordedAt)
+        return RunNotes(bytes.copy(notes)).reportedAt(after: startedAt, recordedAt: item.receivedAt)
     }
 
     /// A run that starts over a minute after it was recorded has a wrong clock or zone. It is taken to
@@ -157,8 +157,10 @@ struct JobRuns: Sendable {
     func hasEndedRetry(of run: TrackedRun) -> Bool {
         guard run.mayBeRetried else { return false }
         let own = results.filter { $0.host == run.host && $0.script == run.script }.map(\.counted)
-        return RetriedStart.hasEnded(
-            run, among: mayHaveForgotten(start: run.start) ? history ?? own : own)
+        let runs = mayHaveForgotten(start: run.start) ? history ?? own : own
+        let retries = RetriedStart.retries(of: run.start)
+        return runs[...].started(from: retries.lowerBound, before: retries.upperBound)
+            .contains(where: \.hasStopped)
     }
 
     /// The runs of the 24 hours up to the newest one.

@@ -138,10 +138,3 @@ struct JobSchedule: Sendable {
         }
     }
 }
-
-extension Timestamp {
-    /// Negative if `other` is earlier.
-    func microseconds(until other: Timestamp) -> Int {
-        Int(clamping: Int128(other.microseconds) - Int128(microseconds))
-    }
-}

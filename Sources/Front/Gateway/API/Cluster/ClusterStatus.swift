@@ -84,6 +84,11 @@ package enum ClusterStatus {
         return leader.storage.disk.isLow || low > (voters.count - 1) / 2
     }
 
+    package static func isMisdated(_ nodes: [ClusterClient.Node]) -> Bool {
+        guard let leader = ClusterTopology(nodes).leader else { return false }
+        return leader.rules.version.delaysWaits(whileAhead: (leader.logAhead ?? 0) / 1_000)
+    }
+
     /// Adds the members that only the cluster's administrators see.
     private static func addAccess(
         _ directory: Directory, _ targets: TargetSite, at time: Timestamp,

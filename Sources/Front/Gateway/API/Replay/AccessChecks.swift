@@ -74,7 +74,7 @@ extension DirectoryCommand.Change {
         case .createToken, .addHold, .removeHold, .erase, .look, .directory(.createUser),
             .directory(.useSessions), .directory(.mail), .directory(.createSubscription),
             .directory(.useSubscriptions), .directory(.leases), .directory(.changeSink),
-            .directory(.monitor), .directory(.target):
+            .directory(.monitor), .directory(.target), .directory(.setClock):
             false
         default: true
         }

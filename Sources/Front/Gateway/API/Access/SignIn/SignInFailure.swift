@@ -5,7 +5,7 @@ import Records
 package struct SignInFailure: Sendable {
     package let reason: String
     private let issuer: String?
-    /// The log's time of the newest sign-in before it, so the gateway's clock does not matter.
+    /// The leader's time of the newest sign-in before it, so the gateway's clock does not matter.
     private let lastSuccess: Timestamp
 
     package init(_ problem: ProviderProblem, in directory: Directory) {

@@ -1,0 +1,123 @@
+import Bytes
+package import Records
+
+/// The leader's clock, as the log records it while the log's own time is ahead.
+///
+/// The log's time only rises. After a clock that was ahead has been corrected, it stands still until
+/// the clock gets there, so it can order entries but measure no duration. From rules 8 on:
+///
+/// 1. The leader records its clock when it finds the log far ahead, and again before each entry that
+///    needs a time. Sessions, monitors, mail and alerts go by the last reading.
+/// 2. When that has lasted for `settlingMicroseconds`, stored times in the future move back to the
+///    clock. The wait protects them from a host that boots with its clock behind.
+/// 3. When the clock has reached the log's time, the leader ends the readings. If it was the clock
+///    that was wrong, it has just jumped, so waits that began meanwhile start again.
+///
+/// Retention never uses a reading: it keeps its guard, and waits for the log's time.
+package struct ClockReading: Equatable, Sendable {
+    private static let settlingMicroseconds: Int = 180_000_000
+    /// A reading is renewed when it is this old.
+    private static let precisionMicroseconds: Int = 100_000
+
+    /// The clock at the first reading, or at the first after it was set back again.
+    package let since: Timestamp
+    package let clock: Timestamp
+    /// The time of the entry with this reading.
+    let logTime: Timestamp
+
+    package init(_ clock: Timestamp, at logTime: Timestamp, after previous: ClockReading?) {
+        since = previous.flatMap { $0.clock.isFarAhead(of: clock) ? nil : $0.since } ?? clock
+        self.clock = clock
+        self.logTime = logTime
+    }
+
+    private var isSettled: Bool { since.microseconds(until: clock) >= Self.settlingMicroseconds }
+
+    /// Whether stored times move back with this reading.
+    package func settles(after previous: ClockReading?) -> Bool {
+        isSettled && previous?.isSettled == false
+    }
+
+    package func isCurrent(at now: Timestamp) -> Bool {
+        clock.microseconds(until: now).magnitude < Self.precisionMicroseconds
+    }
+
+    /// The clock at a later entry. Entries keep distinct times, because some rows are identified by
+    /// theirs. An earlier `time` is not the log's but a clock's, as in a preview, and stays.
+    package func clock(at time: Timestamp) -> Timestamp {
+        let distance = logTime.microseconds(until: time)
+        guard distance >= 0 else { return time }
+        return clock.advanced(byMicroseconds: min(distance, Self.precisionMicroseconds))
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.append(StateSection.clockReading.rawValue)
+        for time in [since, clock, logTime] { bytes.append(littleEndian: time.microseconds) }
+    }
+
+    /// Reads the section, if there is one.
+    init?(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        guard cursor.remaining > 0, bytes[cursor.offset] == StateSection.clockReading.rawValue
+        else { return nil }
+        _ = try cursor.take(1)
+        since = try cursor.time(bytes)
+        clock = try cursor.time(bytes)
+        logTime = try cursor.time(bytes)
+    }
+}
+
+extension Directory {
+    /// The leader's clock at the entry that is stamped `logTime`.
+    func clock(at logTime: Timestamp) -> Timestamp { clockReading?.clock(at: logTime) ?? logTime }
+
+    /// No change that follows a recent entry stamped `logTime` is dated earlier than this.
+    package func earliestClock(from logTime: Timestamp) -> Timestamp {
+        min(logTime, clockReading?.since ?? logTime)
+    }
+
+    mutating func setClock(_ clock: Timestamp?, at logTime: Timestamp) {
+        let previous = clockReading
+        clockReading = clock.map { ClockReading($0, at: logTime, after: previous) }
+        if let clockReading {
+            if clockReading.settles(after: previous) { moveBack(to: clockReading.clock) }
+        } else if let previous {
+            mail.renewOwed(at: previous.logTime)
+        }
+    }
+
+    /// Moves the stored times from which something is waited for back to `now`, if they are later.
+    /// Ends that a client chose, as of a mute or a token, stay.
+    private mutating func moveBack(to now: Timestamp) {
+        sessionTable.updateAll { row in
+            let error = min(row.createdAt.microseconds(until: now), 0)
+            row.endsAt = row.endsAt?.advanced(byMicroseconds: error)
+            (row.createdAt, row.usedAt) = (min(row.createdAt, now), min(row.usedAt, now))
+        }
+        rebuildSessionExpiries()
+        tokenTable.updateAll { $0.lastUsedOn = $0.lastUsedOn.map { min($0, now.startOfDay) } }
+        userTable.updateAll { row in
+            row.lastUsedOn = row.lastUsedOn.map { min($0, now.startOfDay) }
+            if row.link?.signedInAt ?? now > now { row.link?.signedInAt = now }
+        }
+        if provider?.carriesLinksSince ?? now > now { provider?.carriesLinksSince = now }
+        monitors.moveBack(to: now)
+        mail.moveBack(to: now)
+        backups.moveBack(to: now)
+        invitations.moveBack(to: now)
+    }
+}
+
+extension MailBook {
+    fileprivate mutating func moveBack(to now: Timestamp) {
+        for offset in owed.indices where owed[offset].owedAt > now {
+            (owed[offset].owedAt, owed[offset].dueAt) = (now, now)
+        }
+        let longest = now.advanced(byMicroseconds: AlertLimits.longestPause)
+        targetPauses.removeAll { $0.until > longest }
+    }
+
+    /// Keeps a jump of the clock from ending the life of waiting mail.
+    fileprivate mutating func renewOwed(at time: Timestamp) {
+        for offset in owed.indices { owed[offset].owedAt = max(owed[offset].owedAt, time) }
+    }
+}
