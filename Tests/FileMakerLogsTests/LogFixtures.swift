@@ -110,6 +110,11 @@ struct Row: Hashable, CustomStringConvertible {
 
     var description: String { String(decoding: bytes, as: UTF8.self) }
 
+    /// What does not depend on when the logs were read.
+    var result: [String?] {
+        ["unique_id", "stop_time", "outcome", "ending", "next_due"].map { self[$0] }
+    }
+
     /// A parameter or a member of the note: a string's text, or another value as JSON.
     subscript(name: StaticString) -> String? {
         var document = JSONDocument()

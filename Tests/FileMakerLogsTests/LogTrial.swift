@@ -57,13 +57,14 @@ enum LogTrial {
     /// So few that short inputs settle entries.
     private static let recentLimit: Int = 4
 
-    /// A collector that stops and resumes anywhere finds the runs of one whole read. Returns their
-    /// number.
+    /// A collector that stops and resumes anywhere finds the runs of one whole read, and unless a name
+    /// came late, also their content. Returns their number.
     @discardableResult
     static func logs(_ input: [UInt8], _ random: inout RandomSource) -> Int {
         var folder = Folder()
         var collector = LogCollector(recentLimit: recentLimit)
         var resumed: [String: RunEvent] = [:]
+        var names: [RunKey: Set<ScheduleNames>] = [:]
         let lines: [ArraySlice<UInt8>] = input.split(separator: 0x0A)
         for (index, line) in lines.enumerated() {
             folder.apply(line)
@@ -74,9 +75,16 @@ enum LogTrial {
                 read(folder, with: &restored).map(text) == events.map(text),
                 "the state gives other runs than the collector that saved it")
             for event in events { resumed[event.uniqueID] = event }
+            var fresh = LogCollector()
+            _ = read(folder, with: &fresh)
+            for schedule in fresh.settled.schedules.all {
+                names[schedule.key, default: []].insert(schedule.firstNames)
+            }
         }
         var fresh = LogCollector()
         let whole: [RunEvent] = read(folder, with: &fresh)
+        guard folder.isOrdered else { return whole.count }
+        precondition(whole.allSatisfy { resumed[$0.uniqueID] != nil }, "a run is missing")
         // A script that logs errors after a crash has kept it from starting has no one right reading.
         // If its end is logged too, all that remains is a file name from an error that no run has.
         let isContradictory: Bool = whole.contains { event in
@@ -86,7 +94,9 @@ enum LogTrial {
                     $0.key == event.key && ($0.run.isOpen || !$0.run.steps.isEmpty)
                 }
         }
-        guard folder.isOrdered, !isContradictory else { return whole.count }
+        guard !isContradictory, names.values.allSatisfy({ $0.count == 1 }) else {
+            return whole.count
+        }
         for event in whole {
             let expected: String = comparable(event, among: whole)
             let other: String =

@@ -14,8 +14,8 @@ package enum CollectLimits {
     package static let steps: Int = 20
     /// Bytes of a step error's file, script and step, and of an error's text. Longer texts are cut.
     package static let stepTextBytes: Int = 300
-    /// The newest entries, among which a late line is still sorted in. An older line makes the
-    /// collector read all logs again.
+    /// The newest entries, among which a late line is still sorted in. An older line is applied
+    /// as it arrives.
     package static let recentEntries: Int = 2_000
     /// Lines that are not understood and are shown, in each read. Further ones are only counted.
     package static let shownLines: Int = 10

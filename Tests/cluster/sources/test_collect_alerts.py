@@ -123,7 +123,7 @@ def test_a_run_that_a_restart_skips_is_missed_although_the_next_is_announced(sit
     expect_incidents(site, "restart", [("Weekly", "overdue")], LINUX_NOW)
 
 
-def test_a_schedule_that_names_its_script_only_in_a_later_run_leaves_no_incident(site):
+def test_a_schedule_that_names_its_script_only_in_a_later_run_recovers(site):
     began, subject = datetime.fromisoformat("2026-10-25T02:00:00Z"), 'Schedule "Payroll"'
     lines = [
         line(began, "named", 148, f"{subject} running."),
@@ -136,7 +136,10 @@ def test_a_schedule_that_names_its_script_only_in_a_later_run_leaves_no_incident
     apply(folder, writes(run_lines("named", "Payroll", "Pay", LINUX_NOW, "10/26/2026 03:00 AM")))
     site.collect(folder, "--state", state)
     until(lambda: not open_incidents(site, "named"), 60, "the incidents close", 0.1)
-    assert [row["script_name"] for row in site.runs("named")] == ["Pay", "Pay"]
+    assert [row["script_name"] for row in site.runs("named")] == ["Payroll", "Payroll"]
+    assert site.runs("named")[1]["notes"][0]["script"] == "Pay"
+    rows = site.server.call("GET", "/v1/incidents?state=all")["incidents"]
+    assert {row["ending"] for row in rows if row["run"]["host_name"] == "named"} == {"recovered"}
 
 
 def test_a_run_that_a_start_shows_lost_after_a_weekend_opens_an_incident(site):

@@ -15,6 +15,7 @@ import pytest
 from support.breakpoints import Breakpoint
 from support.collecting import (
     compare,
+    differences,
     dry_run,
     expected_facts,
     found_facts,
@@ -81,8 +82,10 @@ class Case:
 
     def verify(self):
         """The runs are the expected ones, and reading again appends nothing."""
-        compare(self.site.runs(self.host), self.expected, f"the runs of {self.host}")
-        for flags in dict.fromkeys((self.flags, ())):
+        runs = self.site.runs(self.host)
+        compare(runs, self.expected, f"the runs of {self.host}", keeps_names=bool(self.flags))
+        # A read without the state would add the names that came late.
+        for flags in [self.flags] if differences(runs, self.expected) else dict.fromkeys((self.flags, ())):
             with self.unchanged(f"reading again with {flags}"):
                 assert self.site.collect(self.folder, *flags).rows[0]["refused"] == 0
 

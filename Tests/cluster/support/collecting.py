@@ -89,12 +89,12 @@ class Site:
 
     def until_recorded(self, host: str, expected: Sequence[Facts], collector: Daybook) -> None:
         def is_over() -> bool:
-            return collector.has_exited() or not differences(self.runs(host), expected)
+            return collector.has_exited() or not differences(self.runs(host), expected, keeps_names=True)
 
         with contextlib.suppress(AssertionError):
             until(is_over, 60, "the runs are recorded", 0.1)
         assert not collector.has_exited(), f"the collector has exited: {collector.said()[-600:]}"
-        compare(self.runs(host), expected, f"the runs of {host}")
+        compare(self.runs(host), expected, f"the runs of {host}", keeps_names=True)
 
 
 @contextlib.contextmanager
@@ -185,12 +185,19 @@ def sample_facts(sample: str, host: str | None = None) -> list[Facts]:
     return runs
 
 
-def differences(rows: Sequence[Row], expected: Sequence[Facts]) -> list[str]:
+def differences(rows: Sequence[Row], expected: Sequence[Facts], keeps_names: bool = False) -> list[str]:
+    """With `keeps_names`, a run may lack a name that a note of its schedule has."""
+
     def key(facts: Facts) -> tuple[str, str]:
         return str(facts["start"]), str(facts.get("schedule") or facts["script"])
 
     found, wanted = ({key(facts): facts for facts in each} for each in (map(found_facts, rows), expected))
     lines = [f"{len(rows)} runs for {len(found)} starts"] if len(rows) != len(found) else []
+    for member in ("script", "file") if keeps_names else ():
+        late = {note["schedule"]: note[member] for note in map(note_of, rows) if member in note}
+        for facts in found.values():
+            if facts[member] == (DEFAULT_FILE if member == "file" else facts.get("schedule")):
+                facts[member] = late.get(facts.get("schedule"), facts[member])
     for name in sorted(found.keys() | wanted.keys()):
         if name not in found or name not in wanted:
             lines.append(f"{name}: {'missing' if name in wanted else 'unexpected'}")
@@ -203,6 +210,6 @@ def differences(rows: Sequence[Row], expected: Sequence[Facts]) -> list[str]:
     return lines
 
 
-def compare(rows: Sequence[Row], expected: Sequence[Facts], what: str) -> None:
-    lines = differences(rows, expected)
+def compare(rows: Sequence[Row], expected: Sequence[Facts], what: str, keeps_names: bool = False) -> None:
+    lines = differences(rows, expected, keeps_names)
     assert not lines, f"{what}: {len(lines)} differences in {len(expected)} runs\n" + "\n".join(lines[:8])

@@ -48,6 +48,8 @@ extension RunEvent {
             note.member("outcome", "ok", to: &text)
         }
         if isScheduled { note.member("schedule", key.name, to: &text) }
+        if let name = lateScript, name != scriptName { note.member("script", name, to: &text) }
+        if let name = lateFile, name != fileName(options) { note.member("file", name, to: &text) }
         if let ending = run.ending { note.member("ending", ending.rawValue, to: &text) }
         if let id = run.messageID { note.member("message_id", Int64(id), to: &text) }
         if run.ending == .lost, let time = run.endedAt {
@@ -115,7 +117,8 @@ extension RunEvent {
         let schedule: String? = note.text("schedule")
         self.init(
             key: RunKey(host: host, name: schedule ?? script), isScheduled: schedule != nil,
-            run: Run(start: start), script: script, otherFile: event.text("file_name"))
+            run: Run(start: start), script: script, otherFile: event.text("file_name"),
+            lateScript: note.text("script"), lateFile: note.text("file"))
         run.ending = note.text("ending").flatMap(Run.Ending.init)
         run.stop = event.time("stop_time")
         run.endedAt = run.stop ?? note.time("reported_at")

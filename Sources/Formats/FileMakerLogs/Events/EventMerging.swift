@@ -9,9 +9,12 @@ extension RunEvent {
         let storedFile: String = stored.fileName(options)
         let isDefault: Bool = [options.defaultFile, CollectOptions.standardFile].contains(
             storedFile)
-        if stored.run.account != nil || openedFile == nil && !isDefault {
+        let wasOpened = stored.run.account != nil && stored.lateFile == nil
+        if wasOpened || openedFile == nil && !isDefault {
             (merged.openedFile, merged.otherFile) = (nil, storedFile)
         }
+        merged.lateScript = lateScript ?? stored.lateScript
+        merged.lateFile = lateFile ?? stored.lateFile
         merged.run.merge(stored.run)
         if !due.replaces(stored.due) { merged.due = stored.due }
         return merged

@@ -23,14 +23,15 @@ package struct RunEvent: Equatable, Sendable {
     var openedFile: String?
     /// A file that is known in any other way.
     var otherFile: String?
+    /// Names that the logs showed only after the schedule's first run was posted. They go into the note.
+    var lateScript: String?
+    var lateFile: String?
     var due: NextDue = .init()
     package internal(set) var dueWarning: DueWarning?
-    /// Whether no later read will emit it again, unless lines come very late.
+    /// Whether no later read will emit it again.
     package internal(set) var isFinal: Bool = false
     /// Whether lines that name its script or file may be just about to be written.
     package internal(set) var isProvisional: Bool = false
-    /// Whether it was read again from the files, which may have lost lines since the last time.
-    var isReread: Bool = false
 
     /// The same for every read: it depends only on host, schedule and start.
     package var uniqueID: String {

@@ -3,10 +3,11 @@ final class EntryStream {
     /// Entries that are read ahead. A jump of the clock is matched with other logs within them.
     private static let lookahead: Int = 256
     /// A rotation ends one file and begins the next at once. A longer pause means missed lines.
-    private static let rotationMilliseconds: Int = 5_000
+    static let rotationMilliseconds: Int = 5_000
     private static let excerptBytes: Int = 200
 
-    private let plan: ReadPlan
+    let log: LogKind
+    private let parts: [ReadPlan.Part]
     private var nextPart: Int = 0
     private var part: ReadPlan.Part?
     private var reader: LineReader?
@@ -17,20 +18,24 @@ final class EntryStream {
     /// Complete once all entries have been taken.
     private(set) var position: LogPosition
     private(set) var report: LineReport = .init()
-    private(set) var firstNewEntry: LogEntry?
 
     init(_ plan: ReadPlan, from position: LogPosition, after kept: [LogEntry]) {
-        self.plan = plan
+        (log, parts, hasLostFile) = (plan.log, plan.parts, plan.hasLostFile)
         self.position = position
         lastTime = position.lastTime
-        hasLostFile = plan.hasLostFile
-        queue = kept
+        queue = kept.filter { $0.log == plan.log && !plan.fills(gap: $0) }
         report.shorterFiles = plan.shorterFiles
+    }
+
+    /// The stream of one of a plan's `earlierParts`.
+    init(earlier part: ReadPlan.Part) {
+        (log, parts, hasLostFile) = (part.file.role.kind, [part], false)
+        (position, lastTime, queue) = (LogPosition(), part.cursor.lastTime, [])
     }
 
     /// Reads ahead; false if no entry is left.
     func prepare() throws -> Bool {
-        if queue.count - head < Self.lookahead, reader != nil || nextPart < plan.parts.count {
+        if queue.count - head < Self.lookahead, reader != nil || nextPart < parts.count {
             queue.removeFirst(head)
             head = 0
             while queue.count < 2 * Self.lookahead, try readLine() {}
@@ -76,8 +81,8 @@ final class EntryStream {
             if reader.endsInsideLine { report.unfinishedFiles.append(finished.file.name) }
         }
         (reader, part) = (nil, nil)
-        guard nextPart < plan.parts.count else { return false }
-        let next: ReadPlan.Part = plan.parts[nextPart]
+        guard nextPart < parts.count else { return false }
+        let next: ReadPlan.Part = parts[nextPart]
         (reader, part) = (try LineReader(next.file, from: next.cursor.position), next)
         nextPart += 1
         return true
@@ -87,7 +92,7 @@ final class EntryStream {
         guard !line.text.isEmpty else { return }
         guard let time = line.time else { return readWithoutTime(line) }
         report.lines += 1
-        var entry = LogEntry(log: plan.log, time: time.time, offset: time.offset)
+        var entry = LogEntry(log: log, time: time.time, offset: time.offset)
         entry.isNew = true
         entry.followsJump = time.time < (lastTime ?? time.time) - CollectLimits.disorderMilliseconds
         let result: MessageParser.Result = line.parse(into: &entry)
@@ -100,16 +105,16 @@ final class EntryStream {
         if case .understood = result {
             if entry.id != MessageID.stepError { part?.cursor.continuationsLeft = 0 }
             if !line.isUnicode { report.notUnicode += 1 }
-            return append(entry)
+            return queue.append(entry)
         }
         if case .notUnderstood(let reason) = result { refuse(line, reason) }
         entry.id = MessageID.other
-        if changesClock { append(entry) }
+        if changesClock { queue.append(entry) }
     }
 
     /// Such a line is a header, or continues a message of free text.
     private func readWithoutTime(_ line: LogLine) {
-        let resemblesEntry: Bool = line.resemblesEntry(of: plan.log)
+        let resemblesEntry: Bool = line.resemblesEntry(of: log)
         if reader?.lineNumber == 1, resemblesEntry, !line.text.startsWithDigit { return }
         report.lines += 1
         if !resemblesEntry, part?.cursor.continuationsLeft ?? 0 > 0 {
@@ -130,14 +135,9 @@ final class EntryStream {
         }
         // Otherwise the log was emptied, most likely just after it was read.
         let isRotated: Bool = isContinued || file.role.isOld
-        report.gaps.append(LogGap(log: plan.log, from: lastTime, to: first.time))
+        report.gaps.append(LogGap(log: log, from: lastTime, to: first.time))
         guard isRotated else { return }
-        append(LogEntry(log: plan.log, time: lastTime, offset: position.offset, id: MessageID.gap))
-    }
-
-    private func append(_ entry: LogEntry) {
-        if firstNewEntry == nil { firstNewEntry = entry }
-        queue.append(entry)
+        queue.append(LogEntry(log: log, time: lastTime, offset: position.offset, id: MessageID.gap))
     }
 
     private func refuse(_ line: LogLine?, _ reason: String) {

@@ -7,7 +7,7 @@ struct FileCursor {
     private static let tailBytes: Int = 256
 
     var position: LinePosition = .init()
-    private var checksum: Int = 0
+    var checksum: Int = 0
     /// The times of its first line, and of the last one that was read.
     var firstTime: Int?
     var lastTime: Int?
@@ -49,6 +49,11 @@ struct LogPosition {
         guard cursor.firstTime != nil else { return }
         cursors.removeAll { $0.firstTime == cursor.firstTime }
         cursors = cursors.suffix(Self.fileLimit - 1) + [cursor]
+    }
+
+    /// Takes the cursors of files that come before the last one.
+    mutating func record(earlier: LogPosition) {
+        for cursor in earlier.cursors + cursors.suffix(1) { record(cursor) }
     }
 }
 

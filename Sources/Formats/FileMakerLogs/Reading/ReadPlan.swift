@@ -1,5 +1,5 @@
 // Invariant: `parts` has only lines that follow everything that was read of the log. Unread lines
-// from before that set `lateTime` instead.
+// from before that are in `earlierParts`.
 
 /// The parts left to read in one log's files, given how far it has been read.
 struct ReadPlan {
@@ -20,10 +20,8 @@ struct ReadPlan {
 
     let log: LogKind
     private(set) var parts: [Part] = []
-    /// The time of the log's first line.
-    private(set) var firstTime: Int?
-    /// Set if there are unread lines from this time on, which come before lines that were read.
-    private(set) var lateTime: Int?
+    /// Files that were copied after the file that follows them.
+    private(set) var earlierParts: [Part] = []
     /// Whether the file that was read last is gone, with whatever was added to it.
     private(set) var hasLostFile: Bool
     /// Names of files that hold only a part of what was read of them.
@@ -35,7 +33,6 @@ struct ReadPlan {
         let current: Int? = position.cursors.last.flatMap { cursor in
             candidates.lastIndex { $0.firstTime == cursor.firstTime }
         }
-        firstTime = candidates.compactMap(\.firstTime).first
         hasLostFile = current == nil && !position.cursors.isEmpty
         for (index, candidate) in candidates.enumerated() {
             guard let first = candidate.firstTime else {
@@ -47,30 +44,49 @@ struct ReadPlan {
                 continue
             }
             let earliest: Int = (position.lastTime ?? first) - CollectLimits.disorderMilliseconds
-            if current.map({ index > $0 }) ?? (position.cursors.isEmpty || first >= earliest) {
+            // The current file can begin earlier than a lost one ended if the clock was set back.
+            if current.map({ index > $0 }) ?? (first >= earliest || !candidate.file.role.isOld) {
                 parts.append(Part(file: candidate.file))
             } else {
-                noteLateLines(from: first)
+                earlierParts.append(Part(file: candidate.file, cursor: .init(firstTime: first)))
             }
         }
+    }
+
+    /// Whether the entry is a gap after which one of `earlierParts` goes on.
+    func fills(gap: LogEntry) -> Bool {
+        gap.id == MessageID.gap
+            && earlierParts.compactMap { $0.cursor.lastTime ?? $0.cursor.firstTime }.contains {
+                (0...EntryStream.rotationMilliseconds).contains($0 - gap.time)
+            }
     }
 
     private mutating func add(known file: LogFile, _ cursor: FileCursor, isCurrent: Bool) throws {
-        if try cursor.matches(file) {
-            if isCurrent {
-                parts.append(Part(file: file, cursor: cursor))
-            } else {
-                noteLateLines(from: try Self.firstTime(in: file, from: cursor.position))
-            }
-        } else if try Self.isUnfinishedCopy(file, of: cursor) {
-            shorterFiles.append(file.name)
-        } else {
-            noteLateLines(from: cursor.firstTime)
+        var part = Part(file: file, cursor: cursor)
+        let isRewritten = try !cursor.matches(file)
+        if isRewritten {
+            if try Self.isUnfinishedCopy(file, of: cursor) { return shorterFiles.append(file.name) }
+            part.cursor.position = try Self.position(after: cursor, inRewritten: file)
+        }
+        if isCurrent {
+            parts.append(part)
+        } else if try isRewritten || Self.firstTime(in: file, from: cursor.position) != nil {
+            earlierParts.append(part)
         }
     }
 
-    private mutating func noteLateLines(from time: Int?) {
-        if let time { lateTime = min(lateTime ?? time, time) }
+    /// Finds the first unread line by its time and number, as after a change of the encoding.
+    private static func position(after cursor: FileCursor, inRewritten file: LogFile) throws
+        -> LinePosition
+    {
+        let last = (cursor.lastTime ?? .min, cursor.position.lineCount)
+        var reader = try LineReader(file, from: LinePosition())
+        var position = reader.position
+        while let line = try reader.next() {
+            if let time = time(of: line, reader), (time, reader.lineNumber) > last { break }
+            position = reader.position
+        }
+        return position
     }
 
     /// The files from old to new. While a folder is copied, or rotated between two opens, both can
@@ -108,9 +124,7 @@ struct ReadPlan {
         var reader = try LineReader(file, from: position)
         for _ in 0..<probedLines {
             guard let line = try reader.next() else { break }
-            if case .text(let range) = line, let time = LogLine(reader.text, range).time {
-                return time.time
-            }
+            if let time = time(of: line, reader) { return time }
         }
         return nil
     }
@@ -120,11 +134,12 @@ struct ReadPlan {
         let start = LinePosition(offset: max(file.size - probedBytes, 0) & ~1)
         var reader = try LineReader(file, from: start)
         var last: Int?
-        while let line = try reader.next() {
-            if case .text(let range) = line {
-                last = LogLine(reader.text, range).time?.time ?? last
-            }
-        }
+        while let line = try reader.next() { last = time(of: line, reader) ?? last }
         return last
+    }
+
+    private static func time(of line: LineReader.Line, _ reader: LineReader) -> Int? {
+        guard case .text(let range) = line else { return nil }
+        return LogLine(reader.text, range).time?.time
     }
 }

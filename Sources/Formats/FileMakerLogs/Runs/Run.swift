@@ -7,6 +7,17 @@ struct Run: Equatable, Sendable {
         case aborted
         /// The run cannot be going on, but its end was not logged.
         case lost
+
+        /// The end that a schedule's line logs; nil for other lines.
+        init?(of entry: LogEntry) {
+            switch entry.id {
+            case MessageID.completed, MessageID.completedWithCode: self = .completed
+            case MessageID.abortedByUser, MessageID.abortedByLimit, MessageID.abortedByLogin,
+                MessageID.error:
+                self = .aborted
+            default: return nil
+            }
+        }
     }
 
     var start: Int = 0

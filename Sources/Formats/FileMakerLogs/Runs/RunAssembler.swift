@@ -1,12 +1,15 @@
 // Invariants:
 // - the state depends only on the entries and their order, not on how they were split into reads
 // - a run is retired once, when no later line can change it; until then it is among `liveEvents`
-// - a schedule has at most one open run
+// - a schedule has at most one open run among `liveEvents`
+// - an entry that comes too late to be sorted in ends no run that started after it
 
 /// Turns the entries of all logs, in the order of their times, into runs.
 struct RunAssembler {
     /// Hosts among which a step error's run is looked for: scriptEvent.log names none.
     private static let hostLimit: Int = 8
+    /// Outages that are remembered. A session that an older one ended stays running.
+    private static let outageLimit: Int = 64
     /// A 146 line belongs to a run that starts within this time.
     private static let requestMilliseconds: Int = 60_000
     private static let scheduleWords: [String] = [
@@ -21,8 +24,10 @@ struct RunAssembler {
     private var clock: ServerClock = .init()
     /// The most recent one comes first.
     private var hosts: [String] = []
-    /// The time of the last entry.
-    private(set) var time: Int?
+    /// The latest time of an entry since the clock was last set back.
+    private var time: Int?
+    /// Starts, stops and crashes that Access.log has not reached. They also end its late sessions.
+    private var outages: [LogEntry] = []
     private(set) var hasRuns: Bool = false
 
     /// Not stored: the caller sets the options, and takes the results.
@@ -36,7 +41,11 @@ struct RunAssembler {
     }
 
     mutating func apply(_ entry: LogEntry) {
-        time = entry.time
+        if entry.followsJump { (time, outages) = (nil, []) }
+        time = max(time ?? entry.time, entry.time)
+        while entry.log == .access, let outage = outages.first, outage.time < entry.time {
+            sessions.loseAll(startedBy: outage.time, by: outages.removeFirst())
+        }
         clock.observe(entry)
         if !entry.host.isEmpty, hosts.first != entry.host {
             hosts = [entry.host] + hosts.filter { $0 != entry.host }.prefix(Self.hostLimit - 1)
@@ -57,6 +66,11 @@ struct RunAssembler {
         }
     }
 
+    /// The latest start of a run that the entry can be about. It only limits entries that are late.
+    private func latestStart(for entry: LogEntry) -> Int {
+        entry.time + CollectLimits.disorderMilliseconds < time ?? .min ? entry.time : .max
+    }
+
     private mutating func index(of key: RunKey, _ entry: LogEntry) -> Int {
         if let index = schedules.index(of: key) { return index }
         if schedules.isFull {
@@ -68,6 +82,9 @@ struct RunAssembler {
     // MARK: Lines of schedules
 
     private mutating func applyToSchedule(at index: Int, _ entry: LogEntry) {
+        if schedules[index].run?.start ?? .min > latestStart(for: entry) {
+            return applyToEarlierRun(at: index, entry)
+        }
         schedules[index].lastSeen = entry.time
         let isRunning: Bool = schedules[index].isRunning
         switch entry.id {
@@ -82,14 +99,21 @@ struct RunAssembler {
             rename(at: index, entry) { $0.script = $0.script ?? entry.subject }
         case MessageID.overLimit where isRunning: schedules[index].run?.isOverLimit = true
         case MessageID.skipped where isRunning: schedules[index].run?.skipped += 1
-        case MessageID.completed, MessageID.completedWithCode: end(at: index, .completed, entry)
-        case MessageID.abortedByUser, MessageID.abortedByLimit, MessageID.abortedByLogin,
-            MessageID.error:
-            end(at: index, .aborted, entry)
         case MessageID.scheduledFor, MessageID.disabled, MessageID.enabled:
             reschedule(at: index, entry)
-        default: break
+        default: if let ending = Run.Ending(of: entry) { end(at: index, ending, entry) }
         }
+    }
+
+    /// Records only the start and end of a run from before the schedule's last one.
+    private mutating func applyToEarlierRun(at index: Int, _ entry: LogEntry) {
+        let isStart = entry.id == MessageID.running
+        guard let ending = isStart ? .lost : Run.Ending(of: entry) else { return }
+        var earlier = Schedule(key: schedules[index].key, names: schedules[index].jobNames)
+        earlier.run = schedules[index].earlierRun
+        earlier.run?.end(ending, by: entry)
+        retire(event(of: earlier), by: entry)
+        schedules[index].earlierRun = isStart ? Run(start: entry.time) : nil
     }
 
     private mutating func start(at index: Int, _ entry: LogEntry) {
@@ -99,6 +123,7 @@ struct RunAssembler {
         if old.isRunning { old.run?.end(.lost, by: entry) }
         retire(event(of: old), by: entry)
         var new = Schedule(key: old.key, names: old.names, firstNames: old.firstNames)
+        new.postedNames = old.postedNames
         let isByHand: Bool = abs(entry.time - old.requestedAt) <= Self.requestMilliseconds
         new.run = Run(start: entry.time, startedBy: isByHand ? old.requestedBy : nil)
         if let due = old.announcement,
@@ -168,9 +193,7 @@ struct RunAssembler {
             loseRuns(by: crash)
             return count(serverError: entry)
         }
-        let running = schedules.all.indices.filter {
-            schedules[$0].isRunning && schedules[$0].key.host == entry.host
-        }
+        let running = openRuns(at: entry)
         let text = entry.subject.lowercased()
         let quoted = entry.subject.split(whereSeparator: "\"„“”«»「」".contains)
         let named = running.first { index in
@@ -202,15 +225,22 @@ struct RunAssembler {
 
     private mutating func loseRuns(by entry: LogEntry) {
         let isGap: Bool = entry.id == MessageID.gap
+        if !isGap { outages = outages.suffix(Self.outageLimit - 1) + [entry] }
         if !isGap || entry.log == .access {
-            sessions.loseAll(on: isGap ? nil : entry.host, by: entry)
+            sessions.loseAll(startedBy: latestStart(for: entry), by: entry)
         }
         guard !isGap || entry.log == .event else { return }
-        for index in schedules.all.indices where schedules[index].isRunning {
-            guard isGap || schedules[index].key.host == entry.host,
-                entry.id != MessageID.engineCrashed || schedules[index].names.script != nil
-            else { continue }
+        for index in openRuns(at: entry)
+        where entry.id != MessageID.engineCrashed || schedules[index].names.script != nil {
             schedules[index].run?.end(.lost, by: entry)
+        }
+    }
+
+    /// The schedules that are running at this entry: on its host, or for a gap on all.
+    private func openRuns(at entry: LogEntry) -> [Int] {
+        schedules.all.indices.filter {
+            schedules[$0].isRunning && schedules[$0].run?.start ?? .min <= latestStart(for: entry)
+                && (entry.id == MessageID.gap || schedules[$0].key.host == entry.host)
         }
     }
 
@@ -227,6 +257,7 @@ struct RunAssembler {
     // MARK: Due times
 
     private mutating func reschedule(at index: Int, _ entry: LogEntry) {
+        guard schedules[index].announcement?.time ?? .min <= latestStart(for: entry) else { return }
         if entry.id != MessageID.enabled {
             schedules[index].announcement = entry.due.map {
                 Announcement(due: $0, time: entry.time, offset: entry.offset)
@@ -334,9 +365,12 @@ struct RunAssembler {
 
     private func event(of schedule: Schedule) -> RunEvent? {
         guard let run = schedule.run else { return nil }
+        let job = schedule.jobNames
         var event = RunEvent(
-            key: schedule.key, isScheduled: true, run: run, script: schedule.names.script,
-            openedFile: schedule.names.openedFile, otherFile: schedule.names.stepFile)
+            key: schedule.key, isScheduled: true, run: run, script: job.script,
+            openedFile: job.openedFile, otherFile: job.stepFile)
+        if schedule.names.script != job.script { event.lateScript = schedule.names.script }
+        if schedule.names.file != job.file { event.lateFile = schedule.names.file }
         event.due = NextDue(disabledBy: schedule.disabledBy, changedAt: schedule.dueChangedAt)
         guard let announcement = schedule.runDue else { return event }
         guard let moment = clock.moment(of: announcement, options) else {
@@ -368,5 +402,6 @@ extension RunAssembler: StateValue {
         coder.code(&hosts)
         coder.code(&time)
         coder.code(&hasRuns)
+        if coder.version >= 3 { coder.code(&outages) }
     }
 }

@@ -1,4 +1,4 @@
-/// The names under which a schedule's runs are recorded, as far as lines have shown them.
+/// A schedule's script and file, as far as lines have shown them.
 struct ScheduleNames: Hashable {
     var script: String?
     /// The file named by a log line with message id 94.
@@ -23,7 +23,12 @@ struct Schedule {
     var names: ScheduleNames = .init()
     /// The earliest names, which also go to the runs before their lines.
     var firstNames: ScheduleNames = .init()
+    /// The names of its posted runs; nil before the first. A name that they lack stays missing,
+    /// because monitors would take runs with it for another job.
+    var postedNames: ScheduleNames?
     var run: Run?
+    /// An open run from before `run`, whose lines came too late to be sorted in.
+    var earlierRun: Run?
     /// Its own next due time.
     var announcement: Announcement?
     /// The due time that `run` states, which may be that of another schedule of the same script.
@@ -40,6 +45,8 @@ struct Schedule {
     var lastSeen: Int = 0
 
     var isRunning: Bool { run?.isOpen == true }
+    /// The names under which its runs are recorded.
+    var jobNames: ScheduleNames { postedNames ?? names }
 }
 
 extension ScheduleNames: StateValue {
@@ -71,5 +78,8 @@ extension Schedule: StateValue {
         coder.code(&requestedBy)
         coder.code(&requestedAt)
         coder.code(&lastSeen)
+        guard coder.version >= 3 else { return }
+        coder.code(&postedNames)
+        coder.code(&earlierRun)
     }
 }

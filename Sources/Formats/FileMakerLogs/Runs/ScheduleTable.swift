@@ -11,8 +11,9 @@ struct ScheduleTable {
         let file: String?
 
         init?(_ schedule: Schedule) {
-            guard let script = schedule.names.script else { return nil }
-            (host, self.script, file) = (schedule.key.host, script, schedule.names.file)
+            guard schedule.names.script != nil else { return nil }
+            (host, file) = (schedule.key.host, schedule.jobNames.file)
+            script = schedule.jobNames.script ?? schedule.key.name
         }
     }
 
@@ -29,30 +30,44 @@ struct ScheduleTable {
 
     func index(of key: RunKey) -> Int? { indexes[key] }
 
-    /// Adds the schedule, or replaces the one of its name.
+    /// Adds the schedule, unless there is one of its name.
     @discardableResult
     mutating func insert(_ schedule: Schedule) -> Int {
-        let index: Int = indexes[schedule.key] ?? all.count
-        if index == all.count {
-            all.append(Schedule(key: schedule.key))
-            indexes[schedule.key] = index
-        }
-        setNames(schedule.names, at: index)
-        all[index] = schedule
-        return index
+        if let index = indexes[schedule.key] { return index }
+        indexes[schedule.key] = all.count
+        all.append(schedule)
+        addToGroup(all.count - 1)
+        return all.count - 1
     }
 
+    /// Posted names change only if a script or an opened file replaces another one.
     mutating func setNames(_ names: ScheduleNames, at index: Int) {
-        guard names != all[index].names else { return }
-        if let old = Script(all[index]) {
-            let others: [Int] = (groups[old] ?? []).filter { $0 != index }
-            groups[old] = others.isEmpty ? nil : others
+        let old = all[index].names
+        guard names != old else { return }
+        if let script = Script(all[index]) {
+            let others: [Int] = (groups[script] ?? []).filter { $0 != index }
+            groups[script] = others.isEmpty ? nil : others
+        }
+        for name in [\ScheduleNames.script, \.openedFile]
+        where old[keyPath: name] != nil && old[keyPath: name] != names[keyPath: name] {
+            all[index].postedNames?[keyPath: name] = names[keyPath: name]
         }
         all[index].names = names
         all[index].firstNames.complete(from: names)
-        if let new = Script(all[index]), groups[new]?.count ?? 0 < CollectLimits.schedulesOfScript {
-            groups[new, default: []].append(index)
-        }
+        addToGroup(index)
+    }
+
+    /// Fixes the names of the schedule whose run is about to be posted.
+    mutating func keepNames(of event: RunEvent) {
+        guard event.isScheduled, !event.isProvisional, let at = indexes[event.key] else { return }
+        all[at].postedNames = all[at].jobNames
+    }
+
+    private mutating func addToGroup(_ index: Int) {
+        guard let script = Script(all[index]),
+            groups[script]?.count ?? 0 < CollectLimits.schedulesOfScript
+        else { return }
+        groups[script, default: []].append(index)
     }
 
     /// The schedules that run the same script and file, with this one.
@@ -60,17 +75,6 @@ struct ScheduleTable {
         guard let script = Script(all[index]), let group = groups[script], group.contains(index)
         else { return [index] }
         return group
-    }
-
-    /// The schedules whose first runs have other names than in `earlier`.
-    func keys(renamedSince earlier: ScheduleTable) -> [RunKey] {
-        all.filter { schedule in
-            guard let index = earlier.index(of: schedule.key) else { return false }
-            let (old, new): (ScheduleNames, ScheduleNames) = (
-                earlier[index].firstNames, schedule.firstNames
-            )
-            return old.script != new.script || old.file != new.file
-        }.map(\.key)
     }
 
     /// Removes the quarter of the schedules that have been idle longest; running ones go last.

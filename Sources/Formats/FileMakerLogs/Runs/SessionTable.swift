@@ -80,19 +80,16 @@ struct SessionTable {
         return session
     }
 
-    /// `host`: nil for all hosts.
-    mutating func loseAll(on host: String?, by entry: LogEntry) {
-        for key in open.keys.filter({ host == nil || $0.host == host }).sorted() {
-            end(key, .lost, by: entry)
+    /// Ends the sessions that started by `latestStart`: on the entry's host, or for a gap on all.
+    mutating func loseAll(startedBy latestStart: Int, by entry: LogEntry) {
+        let lost = open.values.filter {
+            $0.run.start <= latestStart && (entry.id == MessageID.gap || $0.key.host == entry.host)
         }
+        for key in lost.map(\.key).sorted() { end(key, .lost, by: entry) }
     }
 
     mutating func remove(_ key: RunKey) -> Session? {
         open.isEmpty ? nil : open.removeValue(forKey: key)
-    }
-
-    mutating func insert(_ session: Session) {
-        if session.run.isOpen { open[session.key] = session } else { ended.append(session) }
     }
 
     /// Removes the sessions that no line from `time` on can change, and those beyond the limits.
@@ -131,6 +128,7 @@ extension SessionTable: StateValue {
         var sessions: [Session] = all
         coder.code(&sessions)
         guard coder.isDecoding else { return }
-        for session in sessions { insert(session) }
+        for session in sessions where session.run.isOpen { open[session.key] = session }
+        ended = sessions.filter { !$0.run.isOpen }
     }
 }

@@ -67,7 +67,7 @@ package struct SentRuns {
             if !event.isFinal { receipts[id] = receipt }
             return nil
         }
-        let revision: Int = event.isReread ? 0 : receipt?.revision ?? 0
+        let revision: Int = receipt?.revision ?? 0
         return RunPost(
             event: event, id: id, expectedRevision: revision, content: content, digest: digest)
     }

@@ -10,7 +10,7 @@ struct StateCoder {
     /// Beyond the milliseconds of the year 9999, and small enough for any sum of a few numbers, and
     /// for microseconds. A larger number is a defect.
     static let largestNumber: Int = 1 << 48
-    static let newestVersion: Int = 2
+    static let newestVersion: Int = 3
     private static let largestOffset: Int = 24 * 3_600
 
     private(set) var bytes: [UInt8]
