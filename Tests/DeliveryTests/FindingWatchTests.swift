@@ -103,6 +103,27 @@ import Testing
         #expect(bench.received.filter(\.resolves).count == 1)
     }
 
+    @Test(arguments: [
+        ("refused the message (SMTP 550 5.7.1 to the mail)", true),
+        ("refused the login (SMTP 535 to AUTH)", false),
+    ])
+    mutating func `failing mail is told by mail only if other mail may pass`(
+        reason: String, isMailed: Bool
+    ) {
+        bench.apply(.notify(["ops@example.com"]))
+        let failing = Finding(
+            name: "mail-failing", problem: "The last mail was not sent: the mail server \(reason).",
+            meaning: "It matters.", command: "daybook mail show")
+        run([failing], minutes: 2)
+        #expect(bench.messages(to: "ops@example.com") == (isMailed ? ["+mail-failing"] : []))
+    }
+
+    @Test mutating func `a refused message that failing mail hides is not called resolved`() {
+        run([FindingBench.finding(.messageRefused, subject: "ops@example.com")], minutes: 2)
+        run([FindingBench.finding(.mailFailing)], minutes: 3)
+        #expect(bench.messages() == ["+message-refused", "+mail-failing"])
+    }
+
     @Test mutating func `a failing target is told to the others, also to a new one`() {
         run([FindingBench.finding(.targetFailing, subject: "phone")], minutes: 2)
         bench.apply(.notify(["ntfy:phone", "ops@example.com"]))

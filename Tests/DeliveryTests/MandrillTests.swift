@@ -26,6 +26,11 @@ import Testing
             recipient: "a@b.c", subject: .alert(try AlertedEvent(&cursor, bytes.span)))
     }
 
+    @Test func `a rejected sender is not the recipient's fault`() {
+        #expect(MailFailure.isUnknownAddress("rejected: hard-bounce"))
+        #expect(!MailFailure.concernsAddress("rejected: unsigned"))
+    }
+
     @Test func `a mail has Mandrill's form, and one name in all its attempts`() throws {
         let rules = try MailRules("from = The Daybook <audit@b.c>")
         let name = Mandrill.name(of: 7, cluster: Identifier(high: 1, low: 2))

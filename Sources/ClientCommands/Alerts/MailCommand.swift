@@ -133,7 +133,10 @@ package enum MailCommand {
             ]
         }
         if let server = answer.optionalText("flags_server", root) {
-            lines.append("this gateway's flags name \(server), so it ignores stored settings")
+            lines.append(
+                "this gateway's flags name \(server), so it ignores stored settings for the server and login"
+            )
+            lines.append("sender in use: \(answer.optionalText("flags_from", root) ?? "none")")
         }
         guard !lines.isEmpty else { return "mail is not set up: run `daybook mail set`\n" }
         if let problem = answer.optionalText("problem", root) {

@@ -6,6 +6,8 @@ extension CertificateView {
     package static let webAuthorityPrefix: String = "daybook web authority "
     /// Every client needs the extended authority, which takes longer than a renewal.
     package static let authorityWarningDays: Int64 = 180
+    /// The longest lifetime of a server's certificate that Apple's systems accept.
+    package static let longestWebDays: Int64 = 825
 
     fileprivate var needsAttention: Bool {
         if renewalError != nil { return true }

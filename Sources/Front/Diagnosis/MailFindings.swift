@@ -17,9 +17,10 @@ extension ClusterExamination {
         return [
             Finding(
                 .mailFailing, problem: "The last mail was not sent: \(error).",
-                meaning: "Alerts by mail may not arrive. Check the settings, then send a test from "
-                    + "the console's Alerts page or with `daybook mail test ADDRESS`. This warning "
-                    + "ends when a mail is accepted.",
+                meaning:
+                    "No mail has got through since, so alerts may not arrive. A test shows the "
+                    + "mail server's own reason: send one from the console's Alerts page or with "
+                    + "`daybook mail test ADDRESS`. This warning ends when a mail is accepted.",
                 command: daybook("mail show"))
         ]
     }

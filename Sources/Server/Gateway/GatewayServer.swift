@@ -127,6 +127,7 @@ package final class GatewayServer {
         core.state.clusterName = name
         core.state.hostSecrets = configuration.hostSecrets
         core.state.mailSite.flagsServer = configuration.mail?.name
+        core.state.mailSite.flagsUser = configuration.mail?.user
         core.console = ConsoleFiles.console(for: configuration)
         cluster = ClusterClient(
             nodes: configuration.members.map(\.id),

@@ -54,7 +54,7 @@ extension GatewayServer {
             view.certificates[index].daysLeft = left / 86_400_000_000
         }
         view.sendsMail = core.state.sendsMail
-        view.mailProblem = showsAddresses ? core.state.mailSite.problem : nil
+        view.mailProblem = showsAddresses ? core.state.mailProblem : nil
         view.mailError = showsAddresses ? core.state.lastMailError : nil
         view.signInError = tellsAccess ? features.provider.failureReason(self) : nil
         view.libraryError = showsAddresses ? libraryProblem : nil

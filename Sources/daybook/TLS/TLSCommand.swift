@@ -8,8 +8,7 @@ import Server
 /// `daybook tls`: certificates for one cluster, from an authority of its own.
 enum TLSCommand {
     static let limit = 64 * 1_024
-    /// Apple's systems refuse a server's certificate that lasts longer, from its start to its end.
-    static let longestDays: Int64 = 825
+    static let longestDays: Int64 = CertificateView.longestWebDays
     /// Certificates start a day early, so this stays below `longestDays`.
     static let standardDays: UInt64 = 820
 

@@ -22,7 +22,9 @@ ALLOW = ("--sink-allow", "127.0.0.1")
 def set_up(cluster, exim, password=PASSWORD):
     (exim.directory / "account").write_text(f"daybook {PASSWORD}", encoding="utf-8")
     address = f"smtp://127.0.0.1:{exim.port}"
-    cluster.run("mail", "set", "--smtp-server", address, "--user", "daybook", "--from", SENDER, input=password)
+    cluster.run(
+        "mail", "set", "--smtp-server", address, "--user", "daybook", "--from", SENDER, input=password
+    )
 
 
 def failure(cluster, recipient=PAT):
@@ -30,7 +32,9 @@ def failure(cluster, recipient=PAT):
 
 
 def mail_findings(cluster):
-    return " ".join(row["problem"] for row in cluster.status()["findings"] if row["finding"] == "mail-failing")
+    return " ".join(
+        row["problem"] for row in cluster.status()["findings"] if row["finding"] == "mail-failing"
+    )
 
 
 def ciphertext(server):
@@ -85,11 +89,11 @@ class TestOneServer:
             assert b"hidden" not in answer.body
         assert server.call("GET", "/v1/mail") == stored
 
-    def test_flags_win_as_a_whole(self, server, tls):
+    def test_flags_replace_the_server_and_login(self, server, tls):
         with mock_server(tls, "AUTH PLAIN") as mock:
             server.restart(1, *mock.flags)
             assert "ignores stored settings" in server.run("mail", "show").stdout
-            assert "needs a sender" in failure(server)
+            assert f"sender in use: {SENDER}" in server.run("mail", "show").stdout
             server.run("mail", "test", PAT, "--from", "own@example.com")
             assert (mock.logins, len(mock.messages)) == ([], 1)
 

@@ -97,3 +97,15 @@ class TestMail:
         press(page, "Remove the mail server")
         press(page.get_by_role("dialog"), "Remove")
         expect(page.get_by_role("button", name="Set up mail")).to_be_visible()
+
+    def test_start_options_use_the_stored_sender_and_say_when_there_is_none(self, visit, page, exim):
+        address = f"smtp://127.0.0.1:{exim.port}"
+        visit.server.run("mail", "set", "--smtp-server", address, "--from", "other@example.com")
+        visit.server.restart(1, "--smtp-server", address)
+        page.reload()
+        expect(page.locator("#mail")).to_contain_text("Only its sender is used here")
+        visit.look(page, "mail-start-options")
+        press(page, "Remove the mail server")
+        press(page.get_by_role("dialog"), "Remove")
+        expect(page.locator("#mail")).to_contain_text("Mail needs a sender")
+        visit.look(page, "mail-no-sender")

@@ -94,8 +94,8 @@ def test_a_lone_refused_mail_is_one_finding_from_its_first_failure(start_cluster
     server = start_cluster(serve=True, flags=smtp.flags)
     create_monitor(server, "nightly", OPS, **SENDER)
     server.append([run("nightly", "alpha")])
-    until(lambda: problems(server, "message-refused"), 60, "the refusal is reported")
-    assert problems(server, "target-failing") == problems(server, "mail-failing") == []
+    until(lambda: problems(server, "mail-failing"), 60, "the refusal is reported")
+    assert problems(server, "target-failing") == problems(server, "message-refused") == []
 
 
 def test_a_mailbox_that_is_found_closed_after_the_text_is_a_failing_address(start_cluster, smtp):
@@ -110,7 +110,7 @@ def test_an_alert_rules_refused_mail_is_not_called_a_message_about_a_job(start_c
     smtp.screen = lambda _: "550 5.7.1 spam"
     with alerting(start_cluster, *smtp.flags, recipients=[OPS]) as server:
         alert(server, "refused")
-        assert OPS in until(lambda: problems(server, "target-failing"), 60, "the address is reported")[0]
+        assert until(lambda: problems(server, "mail-failing"), 60, "the refusal is reported")
         assert problems(server, "message-refused") == []
 
 
@@ -143,7 +143,9 @@ def test_after_an_upgrade_jobs_that_stopped_long_ago_share_one_message(start_clu
     server = start_cluster(serve=True, fake_clock=True, flags=smtp.flags, binaries={1: old, "cli": old})
     create_monitor(server, "nightly", OPS, observed_schedule=True, **SENDER)
     for name, target in (("strict", OPS), ("paged", "pagerduty:night")):
-        create_monitor(server, name, target, query="file_name:nightly", observed_schedule=True, grace_seconds=1, **SENDER)
+        create_monitor(
+            server, name, target, query="file_name:nightly", observed_schedule=True, grace_seconds=1, **SENDER
+        )
     for number in range(30):
         server.clock.move(2 * DAY)
         server.append(timer(f"timer{number}", server.clock.now()))
@@ -154,4 +156,6 @@ def test_after_an_upgrade_jobs_that_stopped_long_ago_share_one_message(start_clu
     until(lambda: "30 jobs" in server.run("monitor", "list").stdout, 90, "the jobs are watched", 0.3)
     server.clock.move(HOUR)
     until(lambda: len(incidents(server, "nightly")) == 30 and owed(server) == 0, 90, "all are reported")
-    assert len(bodies(smtp)) == 1 and len(incidents(server, "strict")) == 30 and not incidents(server, "paged")
+    assert (
+        len(bodies(smtp)) == 1 and len(incidents(server, "strict")) == 30 and not incidents(server, "paged")
+    )

@@ -42,6 +42,13 @@ package struct TargetBook: Equatable, Sendable {
         deliveries.last { $0.outcome.name == name }
     }
 
+    /// The last attempt to send any mail; nil if there was none with the present settings.
+    package var lastMail: Delivery? {
+        guard lastDelivery(to: TargetOutcome.mailServerName) != nil else { return nil }
+        let names = [TargetOutcome.mailServerName, TargetOutcome.refusedMailName]
+        return deliveries.last { names.contains($0.outcome.name) }
+    }
+
     /// The last deliveries that failed.
     package var failures: [TargetOutcome] { deliveries.map(\.outcome).filter { $0.error != nil } }
 

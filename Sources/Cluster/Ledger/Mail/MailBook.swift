@@ -72,6 +72,7 @@ package struct MailBook: Equatable, Sendable {
     /// In ascending order of numbers.
     package internal(set) var owed: [OwedMail] = []
     private(set) var owedCounts: OwedCounts = .init()
+    package private(set) var dropped: DroppedMail = .init()
     package internal(set) var notifications: [Notification] = []
     var mailCount: UInt64 = 0
     var notificationCount: UInt64 = 0
@@ -117,7 +118,7 @@ package struct MailBook: Equatable, Sendable {
 
     /// Whether nobody tries the mail any more, though it was not handed over.
     package func wasGivenUp(_ mail: UInt64) -> Bool {
-        notifications.contains { $0.mail == mail && $0.state == .givenUp }
+        mail == DroppedMail.id || notifications.contains { $0.mail == mail && $0.state == .givenUp }
     }
 
     /// The notifications of mail that first failed at or after `time`, and was given up. Chat
@@ -241,7 +242,7 @@ package struct MailBook: Equatable, Sendable {
     mutating func owe(_ order: MailOrder, at time: Timestamp) {
         if let reason = overflow(of: order) {
             notify(.dropped, at: time, reason: reason) { $0.tell(order) }
-            return
+            return dropped.insert(order, at: time)
         }
         mailCount += 1
         addOwed(OwedMail(id: mailCount, order: order, owedAt: time, dueAt: time))

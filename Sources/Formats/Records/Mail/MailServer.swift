@@ -89,8 +89,10 @@ package struct MailServer: Equatable, Sendable {
 }
 
 extension TargetOutcome {
-    /// The name under which the last attempt at the mail server is kept.
+    /// The name under which the last attempt that shows the mail server's state is kept.
     package static let mailServerName: String = name(ofMailTo: "")
+    /// The same for the last refusal that says nothing new about the server.
+    package static let refusedMailName: String = name(ofMailTo: "@")
 
     /// The name under which the last mail to an address is kept. It is a digest, so that the
     /// address does not outlive the monitor that names it.

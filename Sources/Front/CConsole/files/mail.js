@@ -150,13 +150,14 @@ export function mailSection(settings, available, reload) {
   const { flags_server: flagged, configured, problem, last_delivery: last } = settings;
   const { host } = serverParts(settings);
   const result = last ? lastMailText(last, host) : make("span", { class: "soft" }, "No mail on record");
+  const state = problem ? make("span", { class: "bad" }, withCode(reasonText(problem, host))) : result;
   const remove = button("Remove", "Remove the mail server", () => removeMail(settings));
   const test = button("Test", "Test the mail server", () => testMail(settings, Boolean(available?.from)));
   const rows = [];
-  if (flagged) rows.push([make("b", null, flagged), "set by Daybook's start options", available?.from ?? "", result, make("span", { class: "actions" }, test)]);
+  if (flagged) rows.push([make("b", null, flagged), "set by Daybook's start options", settings.flags_from ?? "", state, make("span", { class: "actions" }, test)]);
   if (configured) {
-    const state = problem ? make("span", { class: "bad" }, withCode(reasonText(problem, host))) : result;
-    rows.push([make("b", null, settings.server), settings.user ?? "none", settings.from, flagged ? "Not used here, because the start options win" : state,
+    const overridden = `${settings.flags_from === settings.from ? "Only its sender is" : "Not"} used here, because the start options win`;
+    rows.push([make("b", null, settings.server), settings.user ?? "none", settings.from, flagged ? overridden : state,
       make("span", { class: "actions" }, !flagged && [test, button("Change", "Change the mail server", () => setUpMail(settings))], remove)]);
   }
   return [sectionHead("Mail", !rows.length && button("Set up mail", "Set up mail", () => setUpMail(settings))),

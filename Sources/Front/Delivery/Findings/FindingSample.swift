@@ -64,6 +64,12 @@ package struct FindingSample: Sendable {
         {
             return false
         }
+        // A failing mail server hides the problems of single addresses and messages.
+        if kind == .targetFailing || kind == .messageRefused, key.subject.contains("@"),
+            findings.contains(where: \.isOfMailServer)
+        {
+            return false
+        }
         let needsAllNodes = [.linkDown, .certificateRunsOut, .logKeysDiffer, .hostUnusable]
             .contains(kind)
         return !uncertainKinds.contains(kind) && !Self.awaitsDelivery(kind, key.subject, directory)
@@ -97,9 +103,12 @@ package struct FindingSample: Sendable {
 extension Finding {
     var key: LastingFinding.Key { .init(kind: name, node: node ?? "", subject: subject) }
 
+    fileprivate var isOfMailServer: Bool { kind == .mailFailing && subject.isEmpty }
+
     /// A message to the failing target itself would end the finding or renew it, and cause another.
+    /// But after a refusal that may concern only one mail, that message shows whether others pass.
     var excludedTarget: String {
-        if kind == .mailFailing, subject.isEmpty { return LastingFinding.allMail }
+        if isOfMailServer, !SMTPDialogue.isAboutRecipient(problem) { return LastingFinding.allMail }
         return kind == .targetFailing ? subject : ""
     }
 }

@@ -1,4 +1,4 @@
-import Ledger
+package import Ledger
 package import Records
 
 /// Why an attempt did not hand its mail over, and what that means for the next.
@@ -22,24 +22,42 @@ package struct MailFailure: Error, Equatable, Sendable {
         self.reason = reason.cut(toBytes: MailReport.reasonBytes)
     }
 
-    /// The results to keep of a mail to an address that is a `target`, or to any other. A failure
-    /// that concerns the address says nothing about the server.
-    package static func outcomes(of failure: MailFailure?, to target: String?) -> [TargetOutcome] {
-        let isOfAddress = failure.map {
-            $0.kind == .lasting || target != nil && concernsAddress($0.reason)
+    /// The results to store of an attempt to mail `recipient`; `failure` is nil if it succeeded.
+    ///
+    /// No code proves that a refusal concerns only one mail: Microsoft 365 reports the sender's
+    /// problems after the text. So each new failure counts against the server until it accepts a mail.
+    /// An unknown address and a repeated refusal say nothing new, and leave the server's result alone.
+    /// `isTarget`: whether the address has a result of its own. `mail`: nil for a test.
+    package static func outcomes(
+        of failure: MailFailure?, to recipient: String, isTarget: Bool, mail: UInt64? = nil,
+        in directory: Directory
+    ) -> [TargetOutcome] {
+        let address = TargetOutcome.name(ofMailTo: recipient)
+        var name = TargetOutcome.mailServerName
+        if let reason = failure?.reason, directory.targets.lastDelivery(to: name) != nil {
+            let previous =
+                isTarget && !concernsContent(reason)
+                ? directory.targets.lastDelivery(to: address)?.outcome.error
+                : directory.mail.notifications.last { $0.mail == mail }?.reason
+            if isUnknownAddress(reason) || concernsAddress(reason) && reason == previous {
+                name = TargetOutcome.refusedMailName
+            }
         }
-        let names = [
-            target.map(TargetOutcome.name),
-            isOfAddress == true ? nil : TargetOutcome.mailServerName,
-        ]
-        return names.compactMap { $0.map { TargetOutcome(name: $0, error: failure?.reason) } }
+        return ([name] + (isTarget ? [address] : [])).map {
+            TargetOutcome(name: $0, error: failure?.reason)
+        }
     }
 
-    /// Whether a stored reason is an SMTP server's or Mandrill's answer about one recipient's mail.
-    /// The log stores no kind with a reason, so this and `concernsContent` match its words.
+    /// Whether a stored reason says that the recipient's address gets no mail from anybody.
+    /// The log stores no kind with a reason, so this and the next two functions match its words.
+    package static func isUnknownAddress(_ reason: String) -> Bool {
+        reason.contains(SMTPDialogue.unknownRecipient) || Mandrill.isAboutRecipient(reason)
+            || reason == MailLetter.invalidRecipient
+    }
+
+    /// Whether a stored reason may concern only one recipient's mail.
     package static func concernsAddress(_ reason: String) -> Bool {
-        SMTPDialogue.isAboutRecipient(reason)
-            || Mandrill.refusals.contains { reason.hasPrefix("\($0): ") }
+        SMTPDialogue.isAboutRecipient(reason) || isUnknownAddress(reason)
     }
 
     /// Whether a stored reason is an SMTP server's answer to a mail's text, as a spam filter gives it.

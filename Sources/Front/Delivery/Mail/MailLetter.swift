@@ -3,6 +3,10 @@ package import Records
 
 /// One mail with everything that handing it over needs.
 package struct MailLetter: Sendable {
+    package static let missingSender: String =
+        "mail needs a sender: store one with `daybook mail set`, or add `from` to the alert rules"
+    static let invalidRecipient: String = "the address has characters that mail does not allow"
+
     /// The same in all attempts, whichever gateway makes them.
     package let name: String
     /// Both addresses are quoted where they need it.
@@ -13,13 +17,16 @@ package struct MailLetter: Sendable {
     let text: MailText
 
     /// Throws if an address cannot be written. The sender's can still be corrected in the rules.
-    /// `from`: a monitor's own sender, written as in the rules; empty for theirs.
+    /// `from`: another sender, written as in the rules; empty for theirs.
     package init(
         name: String, recipient: String, text: MailText, rules standard: MailRules,
         from: String = ""
     ) throws(MailFailure) {
         guard let recipient = MailAddress.encoded(recipient) else {
-            throw MailFailure(.lasting, "the address has characters that mail does not allow")
+            throw MailFailure(.lasting, Self.invalidRecipient)
+        }
+        guard !from.isEmpty || !standard.sender.isEmpty else {
+            throw MailFailure(.passing, Self.missingSender)
         }
         guard let rules = from.isEmpty ? standard : (try? MailRules("from = \(from)")),
             let sender = MailAddress.encoded(rules.sender)

@@ -98,7 +98,9 @@ package struct MailScheduler: Sendable {
         for sequence: Sequence, since time: Timestamp, in book: MailBook?
     ) -> [UInt64] {
         guard let book else { return [] }
-        let givenUp = book.givenUp(since: time).filter { $0.sequence == sequence }.map(\.mail)
+        let givenUp =
+            book.givenUp(since: time).filter { $0.sequence == sequence }.map(\.mail)
+            + book.dropped.ids(of: .event(sequence), since: time)
         guard book.owesMail(about: sequence) else { return givenUp }
         let owed = book.owed.filter { mail in
             guard case .alert(let event) = mail.order.subject else { return false }
@@ -114,6 +116,7 @@ package struct MailScheduler: Sendable {
         guard let book else { return [] }
         let owed = book.owed.filter { $0.order.subject == .welcome(user) }
         return book.givenUp(since: time).filter { $0.user == user }.map(\.mail) + owed.map(\.id)
+            + book.dropped.ids(of: .registration(user), since: time)
     }
 
     /// Holds an answer back until its mail is handed over, or is late.

@@ -89,7 +89,9 @@ package struct MailText: Equatable, Sendable {
 
 package enum Mandrill {
     /// The statuses of a recipient that gets no mail.
-    static let refusals: [String] = ["rejected", "invalid"]
+    private static let refusals: [String] = ["rejected", "invalid"]
+    /// Rejections that concern the sender or the account, and so every mail.
+    private static let accountReasons: [String] = ["unsigned", "invalid-sender", "test-mode-limit"]
     /// Bytes of an answer that are read. A longer one is no answer.
     package static let answerBytes = 64 * 1_024
     /// The header, and in lower case with underscores the metadata, that all attempts of one mail
@@ -168,6 +170,12 @@ package enum Mandrill {
         for (text, name) in [(secret, "(the key)"), (recipient, "(the address)")]
         where !text.isEmpty { reason.replace(text, with: name) }
         return MailFailure(failure.kind, reason)
+    }
+
+    /// Whether a stored reason is that of a `refusal` of the recipient's address.
+    static func isAboutRecipient(_ reason: String) -> Bool {
+        refusals.contains { reason.hasPrefix("\($0): ") }
+            && !accountReasons.contains { reason.hasSuffix(": \($0)") }
     }
 
     private static func failure(_ status: Int, _ body: [UInt8]) -> MailFailure? {

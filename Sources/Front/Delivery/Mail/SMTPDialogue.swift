@@ -208,14 +208,16 @@ package struct SMTPDialogue: Sendable {
         let mayNeedLogin: Bool =
             (step == .sender || step == .recipient) && reply.code >= 500 && mechanisms.isEmpty
             && !offeredMechanisms.isEmpty
-        let hint: String = mayNeedLogin ? "; the server offers a login, and none is set" : ""
-        return MailFailure(.passing, reason + hint)
+        return MailFailure(.passing, reason + (mayNeedLogin ? Self.loginHint : ""))
     }
 
-    /// Whether the reason is that of a `refusal` after the recipient was named, and blames neither the
+    private static let loginHint: String = "; the server offers a login, and none is set"
+
+    /// Whether the text has the reason of a `refusal` after the recipient was named, which blames neither the
     /// server's state nor a missing login. The log stores a reason as text only, so its words are matched.
     static func isAboutRecipient(_ reason: String) -> Bool {
-        [Step.recipient, .data, .message].contains { reason.hasSuffix(" to \($0.rawValue))") }
+        [Step.recipient, .data, .message].contains { reason.contains(" to \($0.rawValue))") }
+            && !reason.contains(loginHint)
             && ![421, 432, 530].contains { reason.contains("(SMTP \($0) ") }
     }
 
@@ -224,7 +226,7 @@ package struct SMTPDialogue: Sendable {
         reason.hasSuffix(" to \(Step.message.rawValue))") && !reason.contains(unknownRecipient)
     }
 
-    private static let unknownRecipient: String = "does not know the recipient"
+    static let unknownRecipient: String = "does not know the recipient"
 
     /// A refusal in plain words.
     private func meaning(of reply: SMTPReply) -> String {

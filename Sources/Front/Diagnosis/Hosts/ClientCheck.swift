@@ -10,6 +10,8 @@ package import Records
 package struct ClientCheck: Sendable {
     package struct Certificate: Sendable {
         package var coversName: Bool = true
+        /// Another reason why browsers refuse it, as a phrase.
+        package var flaw: String?
         package var start: Timestamp = .absent
         package var end: Timestamp = .absent
         /// The name of the authority at the end of the chain.
@@ -77,6 +79,8 @@ package struct ClientCheck: Sendable {
             host.isExternal = probe.certificate?.isExternal ?? false
             if isDirect { host.state = state(of: probe, member, reference, now: now) }
             if host.state == .portClosed { host.error = probe.contact.error }
+            if host.state == .unsuitable { host.flaw = probe.certificate?.flaw }
+            host.validFrom = probe.certificate?.start
             host.isNodePortClosed = member.isReachable && probe.contact.isNodePortClosed
             view.hosts.append(host)
         }
@@ -119,7 +123,7 @@ package struct ClientCheck: Sendable {
     /// The certificate whose authority clients are taken to trust. An administrator has chosen an
     /// external one on purpose; among equals, that of most hosts and then of the oldest wins.
     private func reference(among all: [Certificate], now: Timestamp) -> Certificate? {
-        let valid = all.filter { $0.coversName && now < $0.end }
+        let valid = all.filter { $0.coversName && $0.flaw == nil && now < $0.end }
         func rank(_ certificate: Certificate) -> (Int, Int) {
             (certificate.isExternal ? 1 : 0, valid.count(where: certificate.sharesTrust))
         }
@@ -136,6 +140,7 @@ package struct ClientCheck: Sendable {
         guard let certificate = probe.certificate, probe.contact.hasResponded || member.id == node
         else { return .unchecked }
         if !certificate.coversName { return .nameMissing }
+        if certificate.flaw != nil { return .unsuitable }
         if now < certificate.start || certificate.end <= now { return .outOfDate }
         if reference?.sharesTrust(with: certificate) == false { return .otherAuthority }
         return !member.isReachable ? .down : probe.contact.hasResponded ? .usable : .unchecked

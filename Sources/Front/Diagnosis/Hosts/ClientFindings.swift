@@ -15,11 +15,21 @@ struct ClientFindings {
 
     var findings: [Finding] { clients.isAssumed ? [] : all }
 
-    /// Problems that raise no alarm, because clients may not meet the hosts at all.
+    /// Problems that raise no alarm, because clients may not meet the hosts at all, or only some care.
     var warnings: [String] {
         (clients.isAssumed ? all : []).map {
             "Unless a proxy is in front: \($0.problem) \($0.meaning) Run there: \($0.command)"
-        }
+        } + clients.hosts.compactMap(lifetimeWarning)
+    }
+
+    private func lifetimeWarning(_ host: ClientsView.Host) -> String? {
+        let days = CertificateView.longestWebDays
+        guard host.state == .usable, host.isExternal, let start = host.validFrom,
+            let end = host.expiresAt,
+            start.advanced(byMicroseconds: Int(days) * 86_400_000_000) < end
+        else { return nil }
+        return "Apple's devices refuse the certificate of \(label(host.node)), because it is valid "
+            + "for more than \(days) days. If they use \(name), get one with a shorter lifetime."
     }
 
     fileprivate var all: [Finding] {
@@ -47,7 +57,11 @@ struct ClientFindings {
                 + "\(installation.setting("listen")). The command checks again."
             step = .init(command: "daybook doctor")
         case .nameMissing:
-            problem = "Clients of \(name) refuse \(label): its certificate lacks that name."
+            problem =
+                "Clients of \(name) refuse \(label): its certificate lacks that name as a subject alternative name."
+        case .unsuitable:
+            problem =
+                "Browsers refuse \(label) as \(name): \(host.flaw ?? "its certificate is unsuitable")."
         case .outOfDate:
             problem =
                 "Clients of \(name) refuse \(label): its certificate has run out or is not yet valid."

@@ -11,6 +11,8 @@ package struct ClientsView: StatusObject {
             case nameMissing = "name-missing"
             case outOfDate = "out-of-date"
             case otherAuthority = "other-authority"
+            /// Its certificate has a `flaw`.
+            case unsuitable
 
             package var isFaulty: Bool { ![.usable, .unchecked, .down, .unlisted].contains(self) }
         }
@@ -21,6 +23,9 @@ package struct ClientsView: StatusObject {
         package var error: String?
         package var isNodePortClosed: Bool = false
         package var authority: String?
+        /// Why browsers refuse its certificate, as a phrase.
+        package var flaw: String?
+        package var validFrom: Timestamp?
         package var expiresAt: Timestamp?
         /// Whether its certificate is from another authority than the cluster's own.
         package var isExternal: Bool = false
@@ -34,6 +39,8 @@ package struct ClientsView: StatusObject {
             coder.optional("error", &error)
             coder.member("node_port_closed", &isNodePortClosed, unless: false)
             coder.optional("authority", &authority)
+            coder.optional("flaw", &flaw)
+            coder.optional("valid_from", &validFrom)
             coder.optional("expires_at", &expiresAt)
             coder.member("external", &isExternal, unless: false)
             coder.optional("setup", &setup)

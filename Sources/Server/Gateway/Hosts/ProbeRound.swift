@@ -104,7 +104,7 @@ struct ProbeRound: Sendable {
 
     private static func certificate(_ chain: PresentedChain) -> ClientCheck.Certificate {
         var certificate = ClientCheck.Certificate()
-        certificate.coversName = chain.coversName
+        (certificate.coversName, certificate.flaw) = (chain.coversName, chain.flaw)
         certificate.start = Timestamp(microseconds: chain.leaf.start * 1_000_000)
         certificate.end = Timestamp(microseconds: chain.leaf.end * 1_000_000)
         (certificate.authority, certificate.authorityKeyID) = (

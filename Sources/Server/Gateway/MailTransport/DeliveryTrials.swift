@@ -56,7 +56,7 @@ final class DeliveryTrials: BackgroundWork {
         loop.features.targets.refresh(loop, now: now)
         loop.features.mail.refresh(loop)
         let state = loop.core.state
-        guard case .test(let recipient, let sender) = plan else {
+        guard case .test(let recipient, let own) = plan else {
             return loop.respond(MailServerResponse.settings(state), on: connection, now: now)
         }
         guard var delivery = loop.features.mail.delivery else {
@@ -74,6 +74,7 @@ final class DeliveryTrials: BackgroundWork {
         let (rules, server) = (
             state.directory?.mail.rules ?? MailRules.none, state.directory?.mailServer
         )
+        let sender = state.mailSender(preferring: own)
         let name = "test-" + Hex.encode(RandomBytes.make(count: 12))
         do throws(SystemError) {
             let thread = try Thread.start(name: "mail-test") { [delivery] in
@@ -100,10 +101,13 @@ final class DeliveryTrials: BackgroundWork {
     ) {
         sendingCount -= 1
         let directory = loop.core.state.directory
-        let target = directory?.alertedAddresses.contains(recipient) == true ? recipient : nil
-        let outcomes =
-            server == directory?.mailServer ? MailFailure.outcomes(of: failure, to: target) : []
-        for outcome in outcomes { loop.features.targets.report(outcome, loop) }
+        var outcomes: [TargetOutcome] = []
+        if let directory, server == directory.mailServer {
+            outcomes = MailFailure.outcomes(
+                of: failure, to: recipient,
+                isTarget: directory.alertedAddresses.contains(recipient), in: directory)
+        }
+        loop.features.targets.report(outcomes, loop)
         let earlier = outcomes.map { ($0.name, directory?.targets.lastDelivery(to: $0.name)) }
         waits.append(
             Wait(exchange: exchange, start: now) { waited, state in

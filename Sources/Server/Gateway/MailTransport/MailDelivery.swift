@@ -18,8 +18,6 @@ package struct MailDelivery: Sendable {
     package let endpoint: ServiceAddress
     let way: Way
     let outbound: OutboundSettings
-    /// The sender of the stored settings; empty with flags.
-    private(set) var sender: String = ""
     /// Replaces the usual limits, for somebody who waits for the result.
     var timeouts: CurlTimeouts?
 
@@ -56,22 +54,28 @@ package struct MailDelivery: Sendable {
         self.init(
             endpoint: endpoint, .smtp(endpoint.isSecure ? .implicit : startTLS, login),
             outbound: sinks.outbound)
-        sender = server.sender
     }
 
     /// The service as administrators see it.
     var name: String { "\(endpoint.scheme)://\(endpoint.named)" }
 
-    /// Sends one mail, and blocks until it is accepted (nil) or not. `name`: as in `MailLetter`. An
-    /// empty `from` prefers the stored sender to that of the rules; nil, for the rules' own mail, theirs.
+    /// The user of the SMTP login.
+    var user: String? {
+        switch way {
+        case .smtp(_, .password(let credentials)?): credentials.user
+        case .smtp(_, .oauth(let user, _)?): user
+        case .smtp(_, nil), .mandrill: nil
+        }
+    }
+
+    /// Sends one mail, and blocks until it is accepted (nil) or not. `from` and `name`: as in
+    /// `MailLetter`.
     func send(
-        text: MailText, to recipient: String, from: String?, rules: MailRules, name: String
+        text: MailText, to recipient: String, from: String, rules: MailRules, name: String
     ) -> MailFailure? {
         do throws(MailFailure) {
-            let isStored = from?.isEmpty ?? rules.sender.isEmpty
             let letter = try MailLetter(
-                name: name, recipient: recipient, text: text, rules: rules,
-                from: isStored ? sender : from ?? "")
+                name: name, recipient: recipient, text: text, rules: rules, from: from)
             switch way {
             case .mandrill(let key): return post(letter, mandrillKey: key)
             case .smtp(let encryption, let login):

@@ -26,13 +26,12 @@ final class MailThreads: Sendable {
     /// `name`: as in `MailLetter`.
     func send(
         _ attempt: MailScheduler.Attempt, by delivery: MailDelivery, name: String, _ text: MailText,
-        _ rules: MailRules, thread: Int
+        from sender: String, _ rules: MailRules, thread: Int
     ) {
         threads.perform(number: thread) { [report] in
             let failure = delivery.send(
-                text: text, to: attempt.mail.order.recipient,
-                from: attempt.mail.notice?.sender ?? attempt.mail.order.findings?.sender,
-                rules: rules, name: name)
+                text: text, to: attempt.mail.order.recipient, from: sender, rules: rules, name: name
+            )
             report(Result(attempt: attempt, failure: failure, thread: thread))
         }
     }

@@ -9,9 +9,6 @@ import Records
 
 /// A gateway's mail: what it decides, and who carries that out.
 final class MailWorkers: BackgroundWork {
-    /// An unchanged result of the mail server goes into the log at most this often.
-    private static let resultMicroseconds: Int = 60_000_000
-
     var desk: MailScheduler
     var metrics = MailMetrics()
     /// The flags' settings, or else the stored ones as last known. It needs no majority.
@@ -87,6 +84,8 @@ final class MailWorkers: BackgroundWork {
         threads.send(
             attempt, by: delivery, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
             MailText(order, user: user, console: state.settings.consoleURL, context: context),
+            from: state.mailSender(
+                preferring: attempt.mail.notice?.sender ?? order.findings?.sender),
             directory.mail.rules, thread: thread)
     }
 
@@ -131,7 +130,7 @@ final class MailWorkers: BackgroundWork {
         idle.append(result.thread)
         if result.failure == nil { metrics.delivered += 1 } else { metrics.failed += 1 }
         let isRefused = desk.finished(result.attempt, failure: result.failure)
-        if !isRefused { record(result, loop) }
+        record(result, isRefused: isRefused, loop)
         guard let failure = result.failure else { return }
         loop.log.write(
             .warning, "mail was not taken",
@@ -141,27 +140,20 @@ final class MailWorkers: BackgroundWork {
             ])
     }
 
-    /// Keeps the last result for the recipient of an alert, and for the server.
-    private func record(_ result: MailThreads.Result, _ loop: GatewayServer) {
-        let (mail, directory) = (result.attempt.mail, loop.core.state.directory)
-        var isTarget = if case .welcome = mail.order.subject { false } else { true }
+    /// Keeps the last result for the server, and for the recipient of an alert. `isRefused`: the log
+    /// sets the message aside, which says nothing against its recipient.
+    private func record(_ result: MailThreads.Result, isRefused: Bool, _ loop: GatewayServer) {
+        guard let directory = loop.core.state.directory else { return }
+        let mail = result.attempt.mail
+        var isTarget = if case .welcome = mail.order.subject { false } else { !isRefused }
         // The mail that tells an address of a failing alert or notice must not end that finding.
         if mail.order.findings != nil, result.failure == nil {
-            isTarget = directory?.mail.isRetrying(to: mail.order.recipient) != true
+            isTarget = !directory.mail.isRetrying(to: mail.order.recipient)
         }
-        for outcome in MailFailure.outcomes(
-            of: result.failure, to: isTarget ? mail.order.recipient : nil)
-        {
-            let last = directory?.targets.lastDelivery(to: outcome.name)
-            let isKnown =
-                last?.outcome == outcome
-                && GatewayServer.wall.advanced(byMicroseconds: -Self.resultMicroseconds) < last?
-                    .time ?? .absent
-            // A monitor's test waits for a new result of its recipient.
-            if !isKnown || mail.notice != nil && outcome.name != TargetOutcome.mailServerName {
-                loop.features.targets.report(outcome, loop)
-            }
-        }
+        let outcomes = MailFailure.outcomes(
+            of: result.failure, to: mail.order.recipient, isTarget: isTarget, mail: mail.id,
+            in: directory)
+        loop.features.targets.report(outcomes, loop)
     }
 
     /// Whether the receipt waits, for the event owes mail.

@@ -68,9 +68,10 @@ final class FindingWorker: BackgroundWork {
             order, id: RandomBytes.makeSeed() | 1 << 63, at: GatewayServer.wall)
         let context = ChatWorkers.Context(loop, notices: .ofHost)
         let (server, inbox) = (loop.features.mail.delivery, loop.inbox)
+        let sender = loop.core.state.mailSender(preferring: order.findings?.sender)
         do throws(SystemError) {
             let thread = try Thread.start(name: "finding") {
-                let failure = FindingWorker.post(mail, context, server, rules)
+                let failure = FindingWorker.post(mail, context, server, from: sender, rules)
                 inbox.put { loop, _ in loop.features.findings.note(failure, of: order, loop) }
             }
             _ = consume thread
@@ -82,7 +83,7 @@ final class FindingWorker: BackgroundWork {
     /// Blocks, and returns the reason of a failure.
     private static func post(
         _ mail: OwedMail, _ context: ChatWorkers.Context, _ server: MailDelivery?,
-        _ rules: MailRules
+        from sender: String, _ rules: MailRules
     ) -> String? {
         let order = mail.order
         if let target = order.target {
@@ -91,8 +92,7 @@ final class FindingWorker: BackgroundWork {
         guard let server else { return "this gateway has no mail server" }
         return server.send(
             text: MailText(order, user: nil, console: context.console, context: context.notices),
-            to: order.recipient,
-            from: order.findings?.sender, rules: rules,
+            to: order.recipient, from: sender, rules: rules,
             name: Mandrill.name(of: mail.id, cluster: context.cluster))?.reason
     }
 

@@ -148,8 +148,10 @@ final class TargetWorker: BackgroundWork {
     }
 
     /// Has the outcome of a request put into the directory. It is lost if no leader takes it.
-    func report(_ outcome: TargetOutcome, _ loop: GatewayServer) {
-        if loop.core.state.logRules >= .v5 { loop.cluster.report([MailReport.target(outcome)]) }
+    func report(_ outcome: TargetOutcome, _ loop: GatewayServer) { report([outcome], loop) }
+
+    func report(_ outcomes: [TargetOutcome], _ loop: GatewayServer) {
+        if loop.core.state.logRules >= .v5 { loop.cluster.report(outcomes.map(MailReport.target)) }
     }
 
     /// Sends a test message on a thread of its own, and responds to the request with the outcome.

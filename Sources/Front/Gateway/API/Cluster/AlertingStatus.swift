@@ -21,12 +21,15 @@ package enum AlertingStatus {
             view.failingTargets.append(.init(outcome.name, error: outcome.error ?? ""))
         }
         view.failingTargets.sort { $0.name < $1.name }
-        let addresses = failures.isEmpty ? [] : failingAddresses(directory)
+        // While no mail gets through, only an unknown address is to blame for its own failure.
+        let isMailFailing = state.lastMailError != nil
+        let addresses = (failures.isEmpty ? [] : failingAddresses(directory)).filter {
+            !isMailFailing || MailFailure.isUnknownAddress($0.error)
+        }
         view.failingAddresses = addresses.filter { !isRefusingNotice($0, directory.mail) }
         var named = Set((view.failingTargets + view.failingAddresses).map(\.name))
-        view.refusingTargets = (refusingTargets(directory.mail) + addresses).filter {
-            named.insert($0.name).inserted
-        }
+        let refusing = refusingTargets(directory.mail, withMail: !isMailFailing)
+        view.refusingTargets = (refusing + addresses).filter { named.insert($0.name).inserted }
         return view
     }
 
@@ -39,17 +42,20 @@ package enum AlertingStatus {
         }
     }
 
-    /// Whether the server has read and refused a waiting message about incidents, which says nothing
+    /// Whether the server has refused the text of a message that is set aside, which says nothing
     /// against the address.
     private static func isRefusingNotice(_ address: AlertingView.FailingTarget, _ book: MailBook)
         -> Bool
     {
         MailFailure.concernsContent(address.error)
-            && book.owed.contains { $0.order.isOfIncidents && $0.order.recipient == address.name }
+            && book.owed.contains { $0.isSetAside && $0.order.recipient == address.name }
     }
 
-    private static func refusingTargets(_ book: MailBook) -> [AlertingView.FailingTarget] {
-        book.owed.filter { $0.isSetAside && $0.isKept }.map { mail in
+    private static func refusingTargets(_ book: MailBook, withMail: Bool) -> [AlertingView
+        .FailingTarget]
+    {
+        book.owed.filter { $0.isSetAside && $0.isKept && (withMail || $0.order.target != nil) }.map
+        { mail in
             .init(
                 mail.order.target?.name ?? mail.order.recipient,
                 error: book.notifications.last { $0.mail == mail.id }?.reason ?? "see Daybook's log"

@@ -8,7 +8,8 @@ package enum MailServerResponse {
         .required("configured", .flag), .optional("server", .text()), .optional("from", .text()),
         .optional("user", .text()), .optional("password_readable", .flag),
         .optional("insecure_plain", .flag), .optional("flags_server", .text()),
-        .optional("problem", .text()), .optional("last_delivery", LastDeliveryJSON.schema),
+        .optional("flags_from", .text()), .optional("problem", .text()),
+        .optional("last_delivery", LastDeliveryJSON.schema),
     ])
 
     package static func settings(_ state: GatewayState) -> Response {
@@ -25,9 +26,13 @@ package enum MailServerResponse {
             }
             object.member("insecure_plain", server.allowsPlain, to: &body)
         }
-        if let name = state.mailSite.flagsServer { object.member("flags_server", name, to: &body) }
-        if let problem = state.mailSite.problem { object.member("problem", problem, to: &body) }
-        if let last = state.directory?.targets.lastDelivery(to: TargetOutcome.mailServerName) {
+        if let name = state.mailSite.flagsServer {
+            object.member("flags_server", name, to: &body)
+            let sender = state.mailSender
+            if !sender.isEmpty { object.member("flags_from", sender, to: &body) }
+        }
+        if let problem = state.mailProblem { object.member("problem", problem, to: &body) }
+        if let last = state.directory?.targets.lastMail {
             LastDeliveryJSON.add(at: last.time, error: last.outcome.error, in: &object, to: &body)
         }
         object.close(to: &body)

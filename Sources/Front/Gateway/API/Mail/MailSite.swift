@@ -1,10 +1,13 @@
+import Delivery
 import Ledger
 import Records
 
 /// One gateway's means to send mail, besides the directory.
 package struct MailSite: Sendable {
-    /// The service that its flags name. With one, it ignores the stored settings altogether.
+    /// The service that its flags name. With one, it ignores the stored server and login.
     package var flagsServer: String?
+    /// The user with which its flags log in.
+    package var flagsUser: String?
     /// Why it cannot use the stored settings.
     package var problem: String?
 
@@ -22,15 +25,38 @@ extension GatewayState {
             : mailSite.problem
     }
 
-    /// Why the last attempt failed. nil without a mail server, because no later attempt could clear it.
+    /// Why no mail gets through. nil without a mail server, because no later attempt could clear it.
     package var lastMailError: String? {
         guard sendsMail else { return nil }
         return directory?.targets.lastDelivery(to: TargetOutcome.mailServerName)?.outcome.error
     }
 
+    /// Chooses a mail's sender, as `MailLetter` takes it: empty for that of the alert rules, or if
+    /// there is none. `own` is a monitor's, which may be empty; nil for the rules' own mail.
+    package func mailSender(preferring own: String?) -> String {
+        if let own, !own.isEmpty { return own }
+        let prefersRules = own == nil || mailSite.flagsServer != nil
+        if prefersRules, directory?.mail.rules.sender.isEmpty == false { return "" }
+        let login = mailSite.flagsUser.flatMap { MailAddress.isSender($0) ? $0 : nil }
+        return directory?.mailServer?.sender ?? login ?? ""
+    }
+
     /// The sender of monitors that name none, as `ADDRESS` or `NAME <ADDRESS>`; empty if there is none.
     package var mailSender: String {
-        (mailSite.flagsServer == nil ? directory?.mailServer?.sender : nil)
-            ?? directory?.mail.rules.sender ?? ""
+        let chosen = mailSender(preferring: "")
+        return chosen.isEmpty ? directory?.mail.rules.sender ?? "" : chosen
+    }
+
+    /// Why this gateway could not send the mail that may become due.
+    package var mailProblem: String? {
+        guard sendsMail, let directory, mailSender.isEmpty else { return mailSite.problem }
+        let audience = FindingAudience(directory)
+        let routes =
+            directory.monitors.monitors.map(\.definition.delivery).map { ($0.targets, $0.sender) }
+            + [(audience.recipients, audience.sender)]
+        let lacksSender = routes.contains { targets, sender in
+            sender.isEmpty && targets.contains { ChatTarget($0) == nil }
+        }
+        return lacksSender ? MailLetter.missingSender : nil
     }
 }
