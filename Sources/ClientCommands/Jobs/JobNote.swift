@@ -8,9 +8,10 @@ enum JobNote {
     static let discardedMessage: String = "some of the job's output could not be passed on"
 
     /// `isDiscarded`: output was not passed on. Without copying, the job's own write would have failed.
+    /// `earlierStart`: the result of `SpooledRun.earlierRunStart`.
     static func ended(
         _ ending: JobEnding, output: StreamTail, error: StreamTail, isDiscarded: Bool = false,
-        goodCodes: [Int32] = []
+        goodCodes: [Int32] = [], earlierStart: String? = nil
     ) -> [UInt8] {
         let isGood: Bool =
             if case .exited(let code) = ending { goodCodes.contains(code) } else { false }
@@ -22,6 +23,7 @@ enum JobNote {
         object.member("exit_code", Int64(ending.exitCode), to: &note)
         if let signal = ending.signalName { object.member("signal", signal, to: &note) }
         if let message { object.member("message", message, to: &note) }
+        if let earlierStart { object.member("earlier_run_start", earlierStart, to: &note) }
         let kept: (text: String, isTruncated: Bool) = text(
             output: redact(output), error: redact(error))
         if !kept.text.isEmpty { object.member("output", kept.text, to: &note) }

@@ -1,3 +1,4 @@
+import Bytes
 import CommandLine
 import Linux
 
@@ -10,6 +11,8 @@ final class JobRecorder {
     static let diskMilliseconds: Int32 = 5_000
     /// How long the start waits for the token to be read. It then goes by the token's source.
     private static let tokenMilliseconds: Int32 = 1_000
+    /// How long the stop waits for the search for an earlier run. Its note then names none.
+    private static let searchMilliseconds: Int32 = 1_000
 
     private let options: RunOptions
     private let job: JobProcess
@@ -18,6 +21,7 @@ final class JobRecorder {
     private let stopwatch: Stopwatch
     private let spooled: BackgroundTask<SpooledRun>
     private let housekeeping: BackgroundTask<Bool>
+    private let earlierStart: BackgroundTask<String?>
     private let sender: RunSender
 
     /// Returns when the job may start.
@@ -50,6 +54,9 @@ final class JobRecorder {
             spooled.result().enforceLimit(options.spoolLimit + 1)
             return true
         }
+        earlierStart = try BackgroundTask(name: "spool-search") {
+            spooled.result().earlierRunStart()
+        }
         let sender = try RunSender(connection: connection, spooled: spooled)
         self.sender = sender
         _ = try Thread.start(name: "send-start") { sender.sendStart(run) }
@@ -66,7 +73,9 @@ final class JobRecorder {
             time: stopTime,
             note: JobNote.ended(
                 ending, output: tails.output, error: tails.error,
-                isDiscarded: job.wasOutputDiscarded, goodCodes: options.goodExitCodes))
+                isDiscarded: job.wasOutputDiscarded, goodCodes: options.goodExitCodes,
+                earlierStart: earlierStart.result(withinMilliseconds: Self.searchMilliseconds)
+                    ?? nil))
         let storing: BackgroundTask<SpooledRun> = try BackgroundTask(name: "spool") {
             [spooled, ended] in
             let own: SpooledRun = spooled.result()
@@ -118,9 +127,10 @@ final class JobRecorder {
         let reason: String = delivery?.failure?.description ?? sender.reasonForDelay
         if spoolProblem == nil, let spool {
             if delivery == nil, options.waitSeconds == 0 { return }
+            let flag = options.usesStandardSpool ? "" : " --spool \(ShellWord.quoted(spool))"
             RunCommand.warn(
                 "the job has run, but Daybook has not confirmed its record: \(reason). The record "
-                    + "waits in \(spool), and is sent with the next run or by `daybook run --flush`"
+                    + "waits in \(spool), and is sent with the next run or by `daybook run --flush\(flag)`"
             )
         } else {
             RunCommand.warn("this run is not confirmed, and its result may be lost: \(reason)")

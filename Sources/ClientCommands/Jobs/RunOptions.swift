@@ -23,6 +23,7 @@ struct RunOptions: Sendable {
     private(set) var goodExitCodes: [Int32] = []
     private(set) var warnings: [String]
     let keepsOutput: Bool
+    let usesStandardSpool: Bool
     private let spoolPath: String?
 
     init(
@@ -33,9 +34,9 @@ struct RunOptions: Sendable {
         keepsOutput =
             arguments.value("no-output").map { $0 == "false" }
             ?? (environment("DAYBOOK_NO_OUTPUT") ?? "").isEmpty
-        spoolPath =
-            arguments.value("spool")
-            ?? Spool.standardPath(isRoot: SystemUser.isRoot, environment: environment)
+        let standard = Spool.standardPath(isRoot: SystemUser.isRoot, environment: environment)
+        spoolPath = arguments.value("spool") ?? standard
+        usesStandardSpool = spoolPath == standard
         if spoolPath == "" { throw UsageError("--spool is empty") }
         script = try name("script", limit: Limits.longStringBytes, arguments)
         file = try name("file", limit: Limits.longStringBytes, arguments) ?? file

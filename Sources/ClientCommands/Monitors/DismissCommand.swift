@@ -31,7 +31,7 @@ package enum DismissCommand {
                 "daybook scripts dismiss backup --past-only",
                 "daybook scripts dismiss 'Old export' --problem overdue",
                 "daybook scripts dismiss 'Old export' --undo",
-            ], run: dismiss),
+            ], run: { try warningOfIdleMonitors($0, dismiss) }),
         Command(
             words: ["scripts", "retire"], operands: "[NAME]", operandCount: 1, isLastOptional: true,
             summary: "stop watching a script on one host, until it runs there again",
@@ -42,7 +42,7 @@ package enum DismissCommand {
                 "daybook scripts retire 'Old export' --host fm1",
                 "daybook scripts retire 'Old export' --host fm1 --undo",
                 "daybook scripts retire --host fm1",
-            ], run: retire),
+            ], run: { try warningOfIdleMonitors($0, retire) }),
     ]
 
     /// A row of `GET /v1/scripts`.
@@ -108,6 +108,18 @@ package enum DismissCommand {
             _ = try requests.client.answer(to: IdempotentRequest.post("/v1/scripts/\(verb)", body))
             return String(decoding: body, as: UTF8.self)
         }
+    }
+
+    /// Runs a change that may end watches, and names the monitors that it leaves without a job.
+    private static func warningOfIdleMonitors(
+        _ arguments: Arguments, _ change: (Arguments) throws -> ExitCode
+    ) throws -> ExitCode {
+        let keepsWatches = arguments.isSet("undo") || arguments.isSet("past-only")
+        let warnings = keepsWatches ? nil : try? MonitorWarnings(arguments)
+        let active = warnings?.monitorsWithJobs ?? []
+        let code = try change(arguments)
+        warnings?.printIdle(among: active)
+        return code
     }
 
     private static func dismiss(_ arguments: Arguments) throws -> ExitCode {

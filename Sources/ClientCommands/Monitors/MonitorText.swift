@@ -86,10 +86,15 @@ package struct MonitorText {
         response.member("watches", node).flatMap { response.optionalText("summary", $0) }
     }
 
+    /// The jobs whose missed runs it reports; nil if that is not known.
+    var scheduledCount: Int? {
+        response.member("watches", node).flatMap { Int(response.text("scheduled", $0)) }
+    }
+
     /// A stated schedule counts as one even if no run has ever matched the query.
     private var coverage: String? {
         guard StandardStream.output.isTerminal, let counts = response.member("watches", node),
-            let scheduled = Int(response.text("scheduled", counts)), scheduled > 0
+            let scheduled = scheduledCount, scheduled > 0
         else { return watches.map { "watches \($0)" } }
         let others = Int(response.text("unscheduled", counts)) ?? 0
         let text: String =

@@ -1,12 +1,13 @@
 import Bytes
 import CommandLine
 import Diagnosis
+import HTTPWire
 import JSON
 import Linux
 import Records
 
-/// Says why a monitor that was just saved may report less than its maker expects. The monitor exists, so a
-/// check that fails is no error.
+/// Says why a monitor may report less than expected after a change. The change is made, so a check that
+/// fails is no error.
 struct MonitorWarnings {
     private let arguments: Arguments
     private let client: HTTPClient
@@ -69,6 +70,27 @@ struct MonitorWarnings {
         Warnings.print(
             "warning: nobody hears of Daybook's own problems any more: run `daybook settings notify=TARGET`"
         )
+    }
+
+    /// The names of the monitors that expect the runs of some job.
+    var monitorsWithJobs: [String] {
+        guard let list = ask(HTTPRequest(target: "/v1/monitors")) else { return [] }
+        return list.elements("monitors", list.document.root)
+            .filter { MonitorText(list, node: $0).scheduledCount ?? 0 > 0 }
+            .map { list.text("name", $0) }
+    }
+
+    /// Names those of the monitors that expect no runs now. Their list would lag behind a change, so
+    /// each is evaluated anew.
+    func printIdle(among names: [String]) {
+        for name in names {
+            let target = "/v1/monitor-previews?monitor=\(PercentEncoding.encode(name))"
+            guard let response = ask(IdempotentRequest.post(target, Array("{}".utf8))),
+                case let preview = MonitorText(response), preview.scheduledCount == 0,
+                let watches = preview.watches
+            else { continue }
+            Warnings.print(Printable.text("warning: the monitor \(name) now watches \(watches)"))
+        }
     }
 
     /// Names what is judged in UTC, for a host that is in another zone.

@@ -88,7 +88,7 @@ enum CompactionPreview {
                 "sinks and subscriptions could not be listed: any that lag would miss any unread revisions "
                     + "that this compaction removes")
         }
-        return (warnings + (preview?.readerWarnings ?? [])).map {
+        return (warnings + (preview?.lossWarnings ?? [])).map {
             "warning: \(Printable.text($0))\n"
         }.joined()
     }
@@ -109,6 +109,8 @@ struct EstimateSum {
     private(set) var effect: CompactionEffectView?
     /// The readers that would lose something; nil unless every page has counted them.
     private(set) var readers: [ReaderLossView]? = []
+    /// The open incidents that would lose their runs.
+    private var incidents: UInt64 = 0
     private(set) var before: UInt64 = 0
     private(set) var after: UInt64 = 0
     /// The part of `after` in segments that change.
@@ -122,6 +124,8 @@ struct EstimateSum {
 
     mutating func add(_ answer: JSONAnswer) {
         drop.add(answer)
+        incidents = incidents.saturatingAdd(
+            UInt64(answer.text("incidents_affected", answer.document.root)) ?? 0)
         add(
             readers: answer.member("readers", answer.document.root).flatMap {
                 .read($0, in: answer)
@@ -165,7 +169,15 @@ struct EstimateSum {
         }
     }
 
-    var readerWarnings: [String] {
+    var lossWarnings: [String] {
+        guard incidents > 0 else { return readerWarnings }
+        return readerWarnings + [
+            "\(Counted.text(incidents, "open incident would lose its run", "open incidents would lose their runs")). "
+                + "An incident without runs can end although its job has not recovered: see `daybook incidents`"
+        ]
+    }
+
+    private var readerWarnings: [String] {
         (readers ?? []).map { reader in
             "\(reader.kind) \(reader.name)\(reader.application.isEmpty ? "" : " of \(reader.application)"): "
                 + "it \(reader.isExact ? "will miss" : "may miss up to") "
@@ -212,6 +224,7 @@ struct EstimateSum {
             readers.appendJSON(to: &list)
             member += ",\"readers\":" + String(decoding: list, as: UTF8.self)
         }
+        if incidents > 0 { member += ",\"incidents_affected\":\(incidents)" }
         return
             "{\"dry_run\":true,\"policy\":\"\(policy)\",\"segments\":[\(rows.joined(separator: ","))],"
             + "\"events_kept\":\(kept),\"events_gone\":\(gone),\"bytes_before\":\(before),"

@@ -13,7 +13,8 @@ package struct Gateways {
     /// Set if DAYBOOK_AS and DAYBOOK_TO name different gateways; the login is used then.
     package private(set) var ambiguity: String?
 
-    /// A command that `records` events never gets the `ServerToken`.
+    /// A command that `records` events never reads the `ServerToken`, which would change the user of
+    /// its other threads.
     package init(_ arguments: Arguments, records: Bool = false) throws {
         func flag(_ name: String) -> String? {
             arguments.origins[name] == .flag ? arguments.value(name) : nil
@@ -21,14 +22,15 @@ package struct Gateways {
         let named = try flag("to").map { text throws(UsageError) in try Endpoint.list(text) }
         guard let login = try Self.login(arguments, for: named) else {
             usesLogin = false
-            let own = ServerToken.text(for: arguments)
-            guard own == nil || !records else {
+            let usesServerToken = ServerToken.applies(to: arguments)
+            guard !usesServerToken || !records else {
                 throw UsageError(
                     "no token: give --token-file FILE, or set DAYBOOK_TOKEN. The server's own is not "
                         + "used to record events: `daybook token create --application NAME --out FILE` makes one. "
                         + "`recover` needs an administrator's, such as \(ServerToken.path)"
                 )
             }
+            let own = usesServerToken ? ServerToken.text : nil
             endpoints = try Endpoint.list(orLocal: arguments.value("to"), mayAssume: own == nil)
             authority = arguments.value("ca")
             do {
@@ -54,7 +56,7 @@ package struct Gateways {
     package static func flags(_ arguments: Arguments) -> String {
         let overrides = ["to", "token-file", "ca"]
         let names =
-            (try? Gateways(arguments))?.usesLogin ?? false
+            (try? Gateways(arguments, records: true))?.usesLogin ?? false
             ? ["as"] + overrides.filter { arguments.origins[$0] == .flag } : overrides
         return names.compactMap { name in
             arguments.value(name).map { " --\(name) \(ShellWord.quoted($0))" }

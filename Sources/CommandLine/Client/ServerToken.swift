@@ -14,23 +14,21 @@ package enum ServerToken {
     package static let fileName: String = "admin-token"
     package static let path: String = "\(Installation.serve.dataDirectory)/\(fileName)"
 
-    /// The file is read once, because the change of user concerns all threads.
-    private static let stored: String? =
+    /// nil if it cannot be read. The file is read once, because the change of user concerns all threads.
+    static let text: String? =
         SystemUser.isRoot
-        ? try? SystemUser(user)?.impersonate { try? read(path)?.text }
-        : Installation.local.isContainer
-            && (try? SmallFile.owner(of: path)) == SystemUser.effectiveID
-            ? try? read(path)?.text : nil
+        ? try? SystemUser(user)?.impersonate { try? read(path)?.text } : try? read(path)?.text
 
-    /// nil if the token does not apply to a command with these arguments, or is missing.
-    static func text(for arguments: Arguments) -> String? {
+    /// Whether the token is there, and stands in for a command with these arguments. Does not read it.
+    static func applies(to arguments: Arguments) -> Bool {
         // An empty variable is usually a script's mistake, which must not gain an administrator's rights.
         let variables = ["DAYBOOK_TOKEN", "DAYBOOK_TOKEN_FILE", "DAYBOOK_AS", "DAYBOOK_TO"]
         guard variables.allSatisfy({ Environment.value($0) == nil }),
             ["token-file", "as", "to"].allSatisfy({ arguments.value($0) == nil }),
-            LocalServer.isPackaged
-        else { return nil }
-        return stored
+            LocalServer.isPackaged, let owner = try? SmallFile.owner(of: path)
+        else { return false }
+        return SystemUser.isRoot
+            || Installation.local.isContainer && owner == SystemUser.effectiveID
     }
 
     /// nil if the file is missing or holds no token.

@@ -13,6 +13,8 @@ package struct HostHistory: Equatable, Sendable {
     package var announcedAt: Timestamp?
     /// The open runs that are known to have been pinged with a `rid`.
     var identifiedStarts: [Sequence] = []
+    /// `RunNotes.overlap` of its last results, if it has an open run.
+    var overlaps: [Sequence: Int] = [:]
 
     package init(
         hostName: [UInt8], runs: [CountedRun], nextDue: Timestamp? = nil,

@@ -87,7 +87,7 @@ class TestWords:
         rows = box.run("search", "--query", "script:Echo", "--json").expect(0).stdout
         assert "in-pipe" in rows and "on-screen" not in rows
         unused = f"http://127.0.0.1:{box.port + 2}"
-        box.run(*job, "--to", unused, "--", "true").expect(0, "by `daybook run --flush`")
+        box.run(*job, "--to", unused, "--", "true").expect(0, f"by `daybook run --flush --spool {job[4]}`")
 
     def test_erase_stops_on_a_terminal_before_a_reason_keeps_the_text(self, box):
         box.run("erase", "Acme GmbH").expect(2, "daybook erase --search 'Acme GmbH' --dry-run")

@@ -24,7 +24,9 @@ def join_again(site):
 
 def balancer_step(words):
     """A block of the balancer's guide, with the files and units of `daybook setup`."""
-    return re.sub(r"/var/lib/daybook(/tls)?", "setup", guide(words, "load-balancer")).replace("serve", "gateway")
+    return re.sub(r"/var/lib/daybook(/tls)?", "setup", guide(words, "load-balancer")).replace(
+        "serve", "gateway"
+    )
 
 
 class TestThreeHosts:
@@ -58,7 +60,9 @@ class TestThreeHosts:
                 site.systems[host].install(packages.deb)
                 after = site.run(PROCESSES, host).split()
                 assert not {"0", *before} & set(after), f"processes of {host}: {before}, then {after}"
-                site.until_done(f"daybook doctor --can-stop {(HOSTS.index(host) + 1) % 3 + 1} {ADMINISTRATOR}")
+                site.until_done(
+                    f"daybook doctor --can-stop {(HOSTS.index(host) + 1) % 3 + 1} {ADMINISTRATOR}"
+                )
                 load.until_more(50)
             site.systems[DESK].install(packages.deb)
             site.until_done(f"daybook upgrade finish {ADMINISTRATOR}")
@@ -194,6 +198,42 @@ class TestUnits:
         after = system.run(state).split()
         assert before[0] != after[0] != "0"
         assert before[1:] == after[1:] == ["0", "0"]
+
+    def test_the_guides_job_reaches_daybook_after_an_outage(self, system):
+        address = {"https://daybook.example.com:7400": "http://127.0.0.1:7400"}
+        units = [
+            replaced(guide(f"/{name}.service", "jobs"), address) for name in ("nightly-backup", "flush-jobs")
+        ]
+        for unit in (*units, guide("[Timer]", "jobs")):
+            system.path(unit.split()[1]).write_text(unit)
+        system.run(f"""{guide("token create", "jobs").splitlines()[0]}
+            mv jobs.token /etc
+            ln -s /bin/true /usr/local/bin/backup
+            systemctl stop daybook-serve
+            systemctl start nightly-backup
+            {guide("systemctl enable", "jobs")}""")
+        system.until_done("journalctl --unit flush-jobs | grep '0 runs sent, 1 waiting'")
+        # The failed flush is repeated, and sooner than monitors stop waiting after an outage.
+        timer = "systemctl show --value flush-jobs.timer --property"
+        system.until_done(f"{timer} SubState | grep -x waiting")
+        assert "OnUnitActiveUSec=10min" in system.run(f"{timer} TimersMonotonic")
+        system.run("systemctl start daybook-serve")
+        system.until_done(READY)
+        # The timer's start stands in for the ten minutes.
+        system.run("systemctl restart flush-jobs.timer")
+        system.until_done(
+            """daybook search --query 'script:"Nightly backup" outcome:ok' --json | grep stop_time"""
+        )
+        system.until_done("! ls /var/spool/daybook/*.run")
+        system.run("systemctl disable --now flush-jobs.timer")
+
+    def test_roots_run_without_a_token_is_spooled_and_leaves_the_servers_token_unread(self, system):
+        token = "/var/lib/daybook/admin-token"
+        system.run(f"touch -a --date @0 {token}")
+        for _ in range(10):
+            assert "The record waits in" in system.run("daybook run --script x -- true 2>&1")
+        assert system.run(f"stat --format %X {token}") == "0\n"
+        assert system.run(f"daybook status > /dev/null; stat --format %X {token}") != "0\n"
 
     def test_the_separate_units_do_not_stop_it(self, system):
         for unit in ("daybook-node", "daybook-gateway"):

@@ -1,5 +1,6 @@
 """Retiring and dismissing jobs on one of their hosts, and what a monitor says that it watches."""
 
+import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -76,6 +77,27 @@ class TestWatches:
         await_hosts(server, [])
         server.append(runs("rotate", "old2", 3.5, count=1))
         await_hosts(server, ["old2"])
+
+    @pytest.mark.parametrize(
+        ("script", "change", "schedule"),
+        [
+            ("dump", ("retire", "--host", "web1"), ("--per", "script", "--cron", "0 * * * *")),
+            ("sync", ("retire", "sync"), ("--every", "1h")),
+            ("scan", ("dismiss", "scan"), ("--observed-schedule",)),
+        ],
+    )
+    def test_a_monitor_that_is_left_without_a_job_is_named(self, server, script, change, schedule):
+        server.append(runs(script, "web1", 3.5, count=40))
+        definition = ("--query", f"script:{script}", *schedule)
+        server.run("monitor", "create", script, *definition)
+        await_watching(server, f"{script}: watches whether 1 job runs on time")
+        named = re.findall(r"the monitor (\S+) now (watches .*)", server.run("scripts", *change).stderr)
+        assert [name for name, _ in named] == [script]
+        await_watching(server, f"{script}: {named[0][1]}")
+        assert "it has no active job" in server.run("monitor", "preview", *definition).stdout
+
+    def test_the_preview_of_an_unknown_monitor_is_refused(self, server):
+        assert server.ask("POST", "/v1/monitor-previews?monitor=none", {}).status == 404
 
     def test_no_record_has_the_names(self, server):
         trail = server.ask("GET", "/v1/events?resource=administration").body

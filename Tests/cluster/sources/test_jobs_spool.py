@@ -3,6 +3,7 @@
 import collections
 import os
 import resource
+import shlex
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -89,6 +90,40 @@ def test_runs_wait_through_an_outage_and_go_with_the_next_run_or_a_flush(site):
     assert site.flush() == {"sent": 3}
     assert outcomes(site) == expected | {"long": ["running", "ok"]}, "the revisions after repeated posts"
     assert site.daybook("run", "--flush").stdout.decode() == f"{site.spool}: 0 runs sent, 0 waiting\n"
+
+
+def test_the_advised_flush_finds_the_run_in_any_spool(site):
+    # An empty variable counts as unset.
+    unset = {"DAYBOOK_SPOOL": ""}
+    for name, flags in (("standard", ()), ("other", ("--spool", site.directory / "other spool"))):
+        hidden = site.token_file.rename(site.directory / "hidden")
+        advice = shlex.split(site.run(name, JOB, *flags, env=unset).stderr.decode().split("`")[-2])
+        hidden.rename(site.token_file)
+        assert advice == ["daybook", "run", "--flush", *map(str, flags)]
+        assert b"1 run sent" in site.daybook(*advice[1:], env=unset).stdout
+
+
+def test_a_run_names_the_oldest_run_of_its_job_that_is_alive(site):
+    def named(script, *flags):
+        site.run(script, ["true"], *flags)
+        stops = [row for row in site.revisions(script) if "stop_time" in row]
+        return max(stops, key=lambda row: row["start_time"])["notes"][0].get("earlier_run_start")
+
+    wrappers, jobs = [], []
+    for count in (1, 2):
+        wrappers.append(site.start("sync", WAITING_JOB))
+        jobs.append(int(next_line(wrappers[-1])))
+        until(lambda count=count: len(site.revisions()) == count, TIMEOUT, "the start is recorded")
+    first, second = (row["start_time"] for row in site.revisions())
+    assert (named("other"), named("sync", "--host", "other"), named("sync")) == (None, None, first)
+    wrappers[0].kill()
+    wrappers[0].wait()
+    assert named("sync") == first, "the job has outlived its wrapper"
+    os.kill(jobs[0], signal.SIGKILL)
+    until(lambda: not is_running(jobs[0]), TIMEOUT, "the first job ends")
+    assert named("sync") == second
+    finish(wrappers[1], b"\n")
+    assert named("sync") is None
 
 
 def test_nothing_that_hangs_holds_job_or_wrapper(site):

@@ -5,7 +5,7 @@ import { plural } from "./dom.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
- * @typedef {{ kept: number, compacted: number, expired: number, erased: number, rewritten: number, freed: number, effect: Row | null, readers: Map<string, Row> | null }} Estimate `effect` and `readers` are null if the leader does not tell them
+ * @typedef {{ kept: number, compacted: number, expired: number, erased: number, rewritten: number, freed: number, incidents: number, effect: Row | null, readers: Map<string, Row> | null }} Estimate `effect` and `readers` are null if the leader does not tell them
  */
 
 /**
@@ -14,7 +14,7 @@ import { plural } from "./dom.js";
  */
 export async function estimate(path, body, progress, signal) {
   /** @type {Estimate} */
-  const total = { kept: 0, compacted: 0, expired: 0, erased: 0, rewritten: 0, freed: 0, effect: {}, readers: new Map() };
+  const total = { kept: 0, compacted: 0, expired: 0, erased: 0, rewritten: 0, freed: 0, incidents: 0, effect: {}, readers: new Map() };
   for (let from = 0, segments = 0; typeof from === "number";) {
     progress(segments);
     const page = await ask(path, { body: { ...body, from }, signal });
@@ -30,6 +30,7 @@ export async function estimate(path, body, progress, signal) {
     const sum = total.effect;
     total.effect = sum && page.effect ? Object.fromEntries(Object.keys(page.effect).map((name) => [name, (sum[name] ?? 0) + page.effect[name]])) : null;
     total.readers = total.readers && page.readers ? addLosses(total.readers, page.readers) : null;
+    total.incidents += page.incidents_affected ?? 0;
     segments += page.segments.length;
     from = page.next;
   }
@@ -76,6 +77,9 @@ export async function previewWarnings(policy, total, signal) {
   const [cluster, found] = await Promise.all([ask("/v1/cluster", { signal }), askWarnings(policy, total, signal)]);
   const losses = [...total.readers ?? []].map(([reader, { revisions, exact }]) => (
     `${reader}: it ${exact ? "will miss" : "may miss up to"} ${plural(revisions, "unread revision")} that this compaction removes`));
+  if (total.incidents) {
+    losses.push(`${plural(total.incidents, "open incident")} would lose ${total.incidents === 1 ? "its run" : "their runs"}. An incident without runs can end although its job has not recovered`);
+  }
   const sentences = [...(found.advice ? explanations(total, found.advice) : []), ...found.backups ? [found.backups] : [], ...found.notes ?? [], ...found.warnings, ...found.lagging_readers, ...losses].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
   return [...sentences, runningWarning(cluster)];
 }

@@ -102,7 +102,7 @@ function jobWay(address) {
   return foldedWay("job", "Start a job with daybook run", "Records when a Linux command ran, whether it worked, and its last lines of output.",
     commandBlock(`daybook run --script 'Nightly backup' ${connection(address)} -- /usr/local/bin/backup`, "Job command", "job-command"),
     notes(["Replace `Nightly backup` with your job's name, and `/usr/local/bin/backup` with its command. Save your token in the file `/etc/daybook/token`.",
-      "If Daybook is down, the job still runs and is recorded later."]));
+      "If Daybook is down, the job still runs. Its record is sent with the next run, or by `daybook run --flush` with the same address and token: run that every 10 minutes."]));
 }
 
 /** @param {Files | string} templates or why they are missing @param {Address} address */

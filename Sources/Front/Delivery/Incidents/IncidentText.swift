@@ -35,6 +35,11 @@ struct IncidentText: Sendable {
         return context.isComplete ? "removed" : "unread"
     }
 
+    private var hasExpired: Bool {
+        cause == nil && context.isComplete
+            && incident.cause.run.map { $0 < context.expiredBefore } ?? false
+    }
+
     /// Whether `slower` is about the script's recent runs, and not about one that took too long.
     private var isTrend: Bool { problem == .slower && incident.cause.recentMicroseconds > 0 }
 
@@ -357,6 +362,8 @@ struct IncidentText: Sendable {
             case (.dismissed, _) where context.endedWatches.contains(incident.id):
                 "Somebody ended the watch. No missed run is reported until the job runs again."
             case (.dismissed, _): "Somebody dismissed it. The script may still have the problem."
+            case (.withdrawn, _) where hasExpired:
+                "Its runs have expired. No recovery was seen, so the job may still have the problem."
             case (.withdrawn, _):
                 "Its runs were removed, or no longer show the problem. No recovery was seen."
             case (.monitorChanged, _): "The monitor was changed or deleted. No recovery was seen."
@@ -399,9 +406,10 @@ struct IncidentText: Sendable {
         var sentences: [String] = []
         // A compaction removes the open revision of a run that has stopped, which is no loss.
         if absence != nil, closing == nil || problem != .hung {
+            let fate = hasExpired ? "has expired" : "was erased, compacted or has expired"
             sentences.append(
                 context.isComplete
-                    ? "The run was erased, compacted or has expired, so its details are unknown."
+                    ? "The run \(fate), so its details are unknown."
                     : "The run could not be read in time, so its details are missing here.")
         }
         if problem == .overdue, isOfHost, incident.closure == nil,

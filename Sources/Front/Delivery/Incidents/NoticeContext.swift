@@ -17,6 +17,8 @@ package struct NoticeContext: Sendable {
     var runs: [Sequence: RunRecord] = [:]
     /// Whether the read has succeeded, so that a run which is missing has been removed.
     package internal(set) var isComplete: Bool = false
+    /// A missing run before this sequence has expired.
+    var expiredBefore: Sequence = .zero
     /// Whether the cluster refuses events for want of room when the message is sent.
     package var areDisksFull: Bool = false
     /// Whether some stored events have no intact copy when the message is sent.

@@ -48,6 +48,7 @@ package struct NoticeReader: Sendable {
         /// The id of the query in flight.
         var exchange: ExchangeID?
         var hasFailed: Bool = false
+        var expiredBefore: Sequence = .zero
 
         /// The next query; nil if nothing more is needed, or there is no time for it.
         mutating func question(now: Instant) -> SliceRequest? {
@@ -68,6 +69,7 @@ package struct NoticeReader: Sendable {
         mutating func take(_ slice: Slice) {
             if history == nil {
                 lookup.take(slice)
+                expiredBefore = max(expiredBefore, slice.head.horizon?.before ?? .zero)
             } else {
                 history?.take(slice, end: slice.head.end)
             }
@@ -157,6 +159,7 @@ package struct NoticeReader: Sendable {
         context.isComplete =
             read.sequences.isEmpty
             || read.lookup.isOver && read.lookup.failure == nil && !read.lookup.hasGaps
+        context.expiredBefore = read.expiredBefore
         for sequence in read.sequences { context.runs[sequence] = read.lookup[sequence] }
         if let history = read.history, history.isComplete { context.histories = history.histories }
         return context

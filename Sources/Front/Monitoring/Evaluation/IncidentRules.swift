@@ -273,10 +273,24 @@ struct IncidentRules {
             if job.isWatched(open) { hanging.append(open) }
         }
         hanging.removeAll { !isReportable($0) }
+        if hanging.isEmpty, let witness = witness(ofForgottenRun: incident.cause) {
+            return criteria.isDismissed(.hung, witness) ? .dismissed : .stays
+        }
         guard !hanging.isEmpty else {
             return .over(by: change.flatMap { $0.run.hasResult ? $0.run : nil })
         }
         return hanging.allSatisfy { criteria.isDismissed(.hung, $0.run) } ? .dismissed : .stays
+    }
+
+    /// The job's last result, if it says that a run still hangs which has expired or left the history.
+    private func witness(ofForgottenRun cause: IncidentCause) -> TrackedRun? {
+        let limit = Int(clamping: cause.limitMicroseconds)
+        let hasEnded = change.map { $0.run.start.microseconds(until: $0.run.knownAt) >= limit }
+        guard hasEnded != true, moment.plan.watchesOpenRuns,
+            !job.runs.open.contains(where: { $0.sequence == cause.run }),
+            let last = job.runs.results.last(where: \.isWitness), last.overlap ?? -1 >= limit
+        else { return nil }
+        return last
     }
 
     private func reviewSlower(_ cause: IncidentCause) -> Verdict {

@@ -198,6 +198,7 @@ struct LiveMonitors: Sendable {
             key.fileName == RetriedStart.fileName
             && !RetriedStart.hasRunID(bytes.copy(record.uniqueID))
         run.reportedAt = run.counted.reportedAt(item, in: bytes)
+        if plan.watchesOpenRuns { run.overlap = RunNotes.overlap(of: record, in: bytes) }
         if plan.rule.schedule == .observed, let notes = record.notes {
             run.nextDue = RunNotes(bytes.copy(notes)).nextDue(after: record.startedAt)
         }

@@ -21,6 +21,8 @@ struct LoadedRuns: Sendable {
     var promisingEnds: Set<Sequence> = []
     /// The `next_due` times of the runs whose records were read.
     var dueTimes: [Sequence: Timestamp] = [:]
+    /// `RunNotes.overlap` of the same runs.
+    var overlaps: [Sequence: Int] = [:]
     /// False if a limit or damage has cut the histories.
     var isComplete: Bool = true
 
@@ -33,6 +35,7 @@ struct LoadedRuns: Sendable {
         if run.isOpen, EndingWriter.hasWritten(item.record, in: bytes) {
             promisingEnds.insert(item.sequence)
         }
+        overlaps[item.sequence] = RunNotes.overlap(of: item.record, in: bytes)
     }
 }
 

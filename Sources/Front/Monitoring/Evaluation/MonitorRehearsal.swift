@@ -1,4 +1,4 @@
-import Ledger
+package import Ledger
 package import PeerWire
 package import Records
 
@@ -48,7 +48,7 @@ package struct MonitorRehearsal: Sendable {
         let end: Timestamp
     }
 
-    package static let days: Int = 30
+    private static let standardDays: Int = 30
     static let exampleLimit: Int = 10
     /// Runs of one part. With more it covers fewer days, and the result is incomplete.
     private static let runLimit: Int = 100_000
@@ -59,7 +59,12 @@ package struct MonitorRehearsal: Sendable {
     private let environment: MonitorEnvironment
     private let now: Timestamp
     private let start: Timestamp
+    private let createdAt: Timestamp
+    /// The days that it replays.
+    package let days: Int
+    /// The past is replayed without dismissals. Only the coverage follows `currentBook`.
     private let book: MonitorBook = .init()
+    private let currentBook: MonitorBook
     private var loader: MonitorLoader?
     private var end: Sequence = .zero
     /// The histories of the parts that are left, last first.
@@ -79,13 +84,19 @@ package struct MonitorRehearsal: Sendable {
     /// The newest incidents, newest first.
     package private(set) var examples: [Example] = []
 
-    package init(_ plan: MonitorPlan, _ environment: MonitorEnvironment, now: Timestamp) {
+    /// `stored`: the monitor that has the rule. Then nothing is replayed, and only the coverage is found.
+    package init(
+        _ plan: MonitorPlan, _ environment: MonitorEnvironment, now: Timestamp,
+        book: MonitorBook = .init(), stored: MonitorRow? = nil
+    ) {
         self.plan = plan
         self.environment = environment
         self.now = now
-        start = now.advanced(byMicroseconds: -Self.days * MonitorPeriod.day)
+        (currentBook, days) = (book, stored == nil ? Self.standardDays : 0)
+        start = now.daysBefore(days)
+        createdAt = stored?.createdAt ?? start
         loader = MonitorLoader(
-            plan, query: plan.query, days: Self.days + plan.historyDays, before: nil, now: now)
+            plan, query: plan.query, days: days + plan.historyDays, before: nil, now: now)
     }
 
     package var heldBytes: Int { loader?.heldBytes ?? runBytes + (part?.steps.count ?? 0) * 24 }
@@ -150,7 +161,7 @@ package struct MonitorRehearsal: Sendable {
 
     private mutating func nextPart(work: inout Int) -> Part? {
         guard let histories = parts.popLast() else { return nil }
-        var state = MonitorState(id: 1, plan, changedAt: start, next: .zero)
+        var state = MonitorState(id: 1, plan, changedAt: createdAt, next: .zero)
         state.isNew = true
         var (hosts, steps): ([Host], [Step]) = ([], [])
         // With too many runs it ends early. Leaving some out instead would look like misses.
@@ -160,18 +171,18 @@ package struct MonitorRehearsal: Sendable {
         }
         let share: Double = Double(Self.runLimit) / Double(max(total, Self.runLimit))
         let end: Timestamp = start.advanced(
-            byMicroseconds: Int(share * Double(Self.days * MonitorPeriod.day)))
+            byMicroseconds: Int(share * Double(days * MonitorPeriod.day)))
         if end < now { isComplete = false }
         for history in histories {
             var earlier = ScriptHistory(key: history.key, hosts: [])
             let countBefore: Int = runCount
             for host in history.hosts {
-                let old: [CountedRun] = Array(host.runs.prefix { $0.startedAt < start })
-                if !old.isEmpty {
-                    earlier.hosts.append(HostHistory(hostName: host.hostName, runs: old))
-                }
-                runCount += host.runs.count - old.count
-                steps += Self.steps(of: host.runs, from: old.count, host: hosts.count, until: end)
+                var old = host
+                old.runs = Array(host.runs.prefix { $0.startedAt < start })
+                if !old.runs.isEmpty { earlier.hosts.append(old) }
+                runCount += host.runs.count - old.runs.count
+                steps += Self.steps(
+                    of: host.runs, from: old.runs.count, host: hosts.count, until: end)
                 hosts.append(
                     Host(
                         key: history.key, history: host, script: history.key.mark(),
@@ -211,8 +222,8 @@ package struct MonitorRehearsal: Sendable {
             let wake: Timestamp = max(part.state.wakeAt, start)
             let clock: Timestamp = min(wake, next)
             let time = EvaluationTime(now: clock, wall: clock, logged: clock)
+            var unlimited: Int = .max
             if wake <= next {
-                var unlimited: Int = .max
                 _ = part.state.judge(
                     from: 0, all: false, time, book, &part.journal, work: &unlimited)
                 work -= 16 + (Int.max - unlimited)
@@ -222,7 +233,10 @@ package struct MonitorRehearsal: Sendable {
                     + part.state.apply(
                         run(at: step, part.hosts), time, environment, book, &part.journal)
             } else {
-                let watched: MonitorCoverage = part.state.coverage(time, book)
+                _ = part.state.judge(
+                    from: 0, all: true, time, currentBook, &part.journal, work: &unlimited)
+                work -= Int.max - unlimited
+                let watched: MonitorCoverage = part.state.coverage(time, currentBook)
                 coverage.scheduled += watched.scheduled
                 coverage.unscheduled += watched.unscheduled
                 return true

@@ -117,7 +117,8 @@ struct MonitorState: Sendable {
                     suppressedAt: loaded.suppressed[run.sequence],
                     reportedAt: loaded.reported[run.sequence],
                     promisesEnd: promisesEnd || loaded.promisingEnds.contains(run.sequence),
-                    mayBeRetried: selected[host].mayBeRetried(run, of: history.key))
+                    mayBeRetried: selected[host].mayBeRetried(run, of: history.key),
+                    overlap: loaded.overlaps[run.sequence])
             }
             let merged: Int = scripts[offset].script.jobs[0].runs.history?.count ?? 0
             work += hosts.reduce(0) { $0 + 256 + ($1.runs.count + merged) / 4 }

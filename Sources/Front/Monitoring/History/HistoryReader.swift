@@ -11,7 +11,8 @@ package import Records
 ///
 /// The first pass lists the runs of the last days, and counts the earlier ones. Further passes fetch what
 /// rare and stopped scripts lack. If runs look open, one pass finds those that have ended all the same.
-/// Then the last runs that announce a `next_due` are read, and pinged starts that look retried.
+/// Then the last runs that announce a `next_due` are read, pinged starts that look retried, and the last
+/// results of hosts with open runs.
 package struct HistoryReader: Sendable {
     private enum Step {
         case runs
@@ -216,8 +217,16 @@ package struct HistoryReader: Sendable {
 
     private mutating func read(_ sequences: [Sequence]) {
         let starts = series.all.flatMap { RetriedStart.candidates(among: $0.runs, of: $0.script) }
-        (step, lookup) = (.records, RunLookup(Array(Set(sequences + starts))))
+        let results = series.all.flatMap { Self.lastResults(among: $0.runs) }
+        (step, lookup) = (.records, RunLookup(sequences + starts + results))
         if lookup.isOver { finish() }
+    }
+
+    /// The runs whose notes tell whether a host's open runs are alive.
+    private static func lastResults(among runs: [CountedRun]) -> [Sequence] {
+        guard runs.contains(where: \.isOpen) else { return [] }
+        return [runs.last(where: \.hasSucceeded), runs.last(where: \.hasStopped)]
+            .compactMap { $0?.sequence }
     }
 
     private mutating func takeRecords(_ slice: Slice) {
@@ -243,6 +252,9 @@ package struct HistoryReader: Sendable {
             host.identifiedStarts = RetriedStart.candidates(among: one.runs, of: one.script).filter
             {
                 lookup[$0].map { RetriedStart.hasRunID($0.uniqueID) } ?? false
+            }
+            for run in Self.lastResults(among: one.runs) {
+                host.overlaps[run] = lookup[run]?.overlap
             }
             hosts[one.script, default: []].append(host)
         }

@@ -75,6 +75,16 @@ package struct RunNotes {
         lastTime("reported_at", after: start).map { min($0, recordedAt) }
     }
 
+    /// Microseconds from the start of an earlier run that `daybook run` found alive to the start of
+    /// this record's run; nil if it found none.
+    static func overlap(of record: RecordView, in bytes: Span<UInt8>) -> Int? {
+        guard let notes = record.notes, EndingWriter.hasWritten(record, in: bytes) else {
+            return nil
+        }
+        return RunNotes(bytes.copy(notes)).lastTime("earlier_run_start", after: .absent)
+            .map { max($0.microseconds(until: record.startedAt), 0) }
+    }
+
     private func lastTime(_ name: StaticString, after start: Timestamp) -> Timestamp? {
         let bytes: [UInt8] = bytes
         for note in notes.reversed() where document.kind(note) == .object {

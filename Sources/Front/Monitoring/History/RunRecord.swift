@@ -12,6 +12,8 @@ package struct RunRecord: Equatable, Sendable {
     package let outcome: EventOutcome
     /// The `next_due` in the run's notes, if it is after the run's start.
     package let nextDue: Timestamp?
+    /// `RunNotes.overlap`.
+    let overlap: Int?
     /// The note or the members that made it fail; nil unless it failed. May have control characters.
     package let failureMessage: String?
     /// Only its error and message, if it names any.
@@ -33,6 +35,7 @@ package struct RunRecord: Equatable, Sendable {
             isFailed: decision.outcome == .failed)
         outcome = decision.outcome
         nextDue = notes.nextDue(after: record.startedAt)
+        overlap = RunNotes.overlap(of: record, in: bytes)
         let failure =
             decision.outcome == .failed ? notes.failure(note: decision.reason?.note ?? 0) : nil
         (failureReason, failureMessage) = (failure?.reason, failure?.message)

@@ -31,6 +31,10 @@ struct TrackedRun: Equatable, Sendable {
     var promisesEnd: Bool = false
     /// Whether it can be a `RetriedStart`.
     var mayBeRetried: Bool = false
+    /// `RunNotes.overlap`. A duration, because a misdated run's start is moved.
+    var overlap: Int?
+    /// The start of the later run that last found this open one alive.
+    var aliveAt: Timestamp = .absent
 
     var origin: RunOrigin { RunOrigin(machine: machine, name: name) }
     var start: Timestamp { counted.startedAt }
@@ -47,6 +51,17 @@ struct TrackedRun: Equatable, Sendable {
     var knownAt: Timestamp { max(end, reportedAt ?? .absent) }
     /// Whether it was recorded over a day late, as by an import or from a spool.
     var isBackdated: Bool { knownAt.microseconds(until: recordedAt) > MonitorPeriod.recent }
+
+    /// Whether its result says which earlier runs of its host are alive. A success that names none says
+    /// that none is.
+    var isWitness: Bool { overlap != nil || counted.hasSucceeded }
+
+    /// Whether it found `run` alive. Its note names only the oldest such run, and the same spool reports
+    /// the later ones that have died.
+    func hasFoundAlive(_ run: TrackedRun) -> Bool {
+        guard let overlap, run.host == host, run.start < start else { return false }
+        return run.start.microseconds(until: start) - ScriptJobs.clockSkew <= overlap
+    }
 
     static func id(of uniqueID: Span<UInt8>) -> UInt64 { NameHash.of(uniqueID) }
 }
@@ -92,6 +107,16 @@ extension CountedRun {
         return CountedRun(
             sequence: sequence, startedAt: recordedAt.advanced(byMicroseconds: -length),
             duration: duration, isFailed: isFailed)
+    }
+}
+
+extension [TrackedRun] {
+    /// Sets `aliveAt` of the open runs on the witness's host. It outlasts the witness, which the results
+    /// of other hosts may displace.
+    fileprivate mutating func markAlive(by witness: TrackedRun) {
+        for offset in indices where self[offset].host == witness.host {
+            self[offset].aliveAt = witness.hasFoundAlive(self[offset]) ? witness.start : .absent
+        }
     }
 }
 
@@ -219,6 +244,7 @@ struct JobRuns: Sendable {
             if running.count == Self.openLimit { running.removeLast() }
             running.append(describe(run))
         }
+        if let witness = finished.first(where: \.isWitness) { running.markAlive(by: witness) }
         add(results: finished.reversed(), open: running.reversed())
         guard let known = history else { return }
         history = known.isEmpty ? runs : (known + runs).sorted { $0.precedes($1) }
@@ -314,6 +340,9 @@ struct JobRuns: Sendable {
         if run.hasResult {
             results.insert(run, at: results.firstIndex(whereRising: isLater))
             if results.count > resultLimit { results.removeFirst() }
+        }
+        if let witness = results.last(where: { $0.host == run.host && $0.isWitness }) {
+            open.markAlive(by: witness)
         }
         guard let offset = history?.firstIndex(whereRising: { !$0.precedes(run.counted) }) else {
             return

@@ -59,8 +59,11 @@ struct JobState {
     }
 
     /// False once a run that started after its deadline has ended well, or a retry of its start has ended.
+    /// No run excuses one that is known to be alive past its deadline.
     func isWatched(_ open: OpenRun) -> Bool {
-        runs.lastSuccess?.start ?? .absent < open.deadline && !runs.hasEndedRetry(of: open.run)
+        open.run.aliveAt >= open.deadline
+            || runs.lastSuccess?.start ?? .absent < open.deadline
+                && !runs.hasEndedRetry(of: open.run)
     }
 
     /// The limit while too few durations are known: the stated grace, unless the first runs took longer.

@@ -84,7 +84,8 @@ package struct ScriptAssessment: Sendable {
             TrackedRun(
                 counted: run, script: mark, host: hosts[offset].mark, recordedAt: run.startedAt,
                 nextDue: history.hosts[offset].nextDue(of: run), promisesEnd: promisesEnd,
-                mayBeRetried: history.hosts[offset].mayBeRetried(run, of: history.key))
+                mayBeRetried: history.hosts[offset].mayBeRetried(run, of: history.key),
+                overlap: history.hosts[offset].overlaps[run.sequence])
         }
         return script
     }

@@ -28,7 +28,10 @@ struct MonitorPreview: SliceReport {
     private let rule: MonitorRule
     private var rehearsal: MonitorRehearsal
 
-    init(_ rule: MonitorRule, now: Timestamp, _ state: GatewayState) throws(Refusal) {
+    /// `stored`: the monitor that has the rule, if the request names one.
+    init(_ rule: MonitorRule, stored: MonitorRow?, now: Timestamp, _ state: GatewayState)
+        throws(Refusal)
+    {
         let environment = MonitorEnvironment(
             applications: state.directory?.applications ?? [], zones: state.zones)
         let plan: MonitorPlan
@@ -36,7 +39,9 @@ struct MonitorPreview: SliceReport {
             throw Refusal(.notReady, "No preview is possible: \(error.message).")
         }
         self.rule = rule
-        rehearsal = MonitorRehearsal(plan, environment, now: now)
+        rehearsal = MonitorRehearsal(
+            plan, environment, now: now, book: state.directory?.monitors ?? MonitorBook(),
+            stored: stored)
     }
 
     var isOver: Bool { rehearsal.isOver }
@@ -53,7 +58,7 @@ struct MonitorPreview: SliceReport {
         var object = JSONObjectWriter(to: &body)
         let dueTimes: [Timestamp] = rehearsal.dueTimes(count: Self.dueTimeCount)
         object.member("next_due", dueTimes.map { RFC3339.text($0) }, to: &body)
-        object.member("days", UInt64(MonitorRehearsal.days), to: &body)
+        object.member("days", UInt64(rehearsal.days), to: &body)
         object.member("runs", UInt64(rehearsal.runCount), to: &body)
         object.member("scripts", UInt64(rehearsal.scriptCount), to: &body)
         object.name("incidents", to: &body)

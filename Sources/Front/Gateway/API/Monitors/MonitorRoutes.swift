@@ -100,12 +100,19 @@ enum MonitorRoutes {
     static let preview: Route = .init(
         [.post], "/v1/monitor-previews",
         summary: "Show a monitor's next due times, and what it would have found in the past",
-        permission: ("monitors", "create"), body: .parameters,
-        parameters: [.optional(.name, .slug)] + MonitorRequest.parameters,
-        options: .unrecorded, response: .json(MonitorPreview.schema)
+        permission: ("monitors", "create"),
+        query: [.query("monitor", .text, "start from this monitor, and find only `watches`")],
+        body: .parameters, parameters: [.optional(.name, .slug)] + MonitorRequest.parameters,
+        options: .unrecorded, response: .json(MonitorPreview.schema), extraStatuses: [404]
     ) { request, bytes, state, _ throws(Refusal) in
+        let name = request.query.word("monitor")
+        let stored = name.flatMap { state.directory?.monitors.monitor(named: $0) }
+        guard name == nil || stored != nil else {
+            return .respond(MonitorResponse.notFound(request.id))
+        }
+        if let stored { try request.reach(state).require(.monitor(stored.definition.rule)) }
         let rule: MonitorRule = try MonitorRequest.definition(
-            replacing: nil, &request, bytes, state
+            replacing: stored?.definition, &request, bytes, state
         ).rule
         var filter = EventFilter()
         filter.reach = EventReach(
@@ -113,7 +120,7 @@ enum MonitorRoutes {
             of: state.directory?.application(rule.application))
         return .readLog(
             SearchRun(
-                try MonitorPreview(rule, now: request.time.wall, state), filter,
+                try MonitorPreview(rule, stored: stored, now: request.time.wall, state), filter,
                 .timeLimited, try EventAccess(request.credential, to: .index, state),
                 surface: .native, views: Views(), now: request.time.now))
     }

@@ -7,6 +7,8 @@ import Records
 struct ListedReaders {
     /// A preview checks the conditions of so many readers, those that are furthest behind.
     private static let filterLimit: Int = 256
+    /// The id under which a preview counts the runs of open incidents. No reader has an empty name.
+    static let incidentsID: SubscriptionID = .init("", of: "")
 
     /// nil if the caller may not list them all.
     let sinks: [SubscriptionRow]?
@@ -38,9 +40,24 @@ struct ListedReaders {
                     id: row.id, unread: skipped + [row.position..<Sequence.greatest],
                     filter: isChecked ? SubscriptionFilter.revisions(of: row, state) : nil)
             }
+            if request.reachesAll(("monitors", "index"), state) {
+                scopes? += incidentScopes(state.directory?.monitors.incidents.open ?? [])
+            }
         }
         return .cluster(
             .estimate(order, from: from, readers: scopes), author: request.credential.id)
+    }
+
+    /// Scopes whose losses add up to the incidents that would lose their runs. A scope counts a run
+    /// once, so the nth scope has the runs that at least n incidents name.
+    private static func incidentScopes(_ incidents: [Incident]) -> [ReaderScope] {
+        let groups = Dictionary(grouping: incidents.compactMap(\.cause.run)) { $0 }
+        let runs = groups.keys.filter { $0 < .greatest }.sorted()
+        return (0..<(groups.values.map(\.count).max() ?? 0)).map { level in
+            let named = runs.filter { groups[$0, default: []].count > level }
+            return ReaderScope(
+                id: incidentsID, unread: named.map { $0..<$0.advanced(by: 1) }, filter: nil)
+        }
     }
 
     /// nil if the reader was deleted meanwhile.

@@ -1,3 +1,4 @@
+import Bytes
 import Diagnosis
 import JSON
 import Ledger
@@ -29,6 +30,7 @@ enum RetentionJSON {
                     ] + CompactionJSON.figures))), .required("next", .nullable(.integer())),
         .optional("effect", .of(CompactionEffectView.self)),
         .optional("readers", .array(.of(ReaderLossView.self))),
+        .optional("incidents_affected", .integer()),
         .optional("events_dropped", .integer()),
         .optional(
             "dropped_sequences",
@@ -103,6 +105,9 @@ enum RetentionJSON {
         if let losses = estimate.readers {
             object.name("readers", to: &body)
             losses.compactMap { ListedReaders.view($0, state) }.appendJSON(to: &body)
+            let incidents = losses.filter { $0.id == ListedReaders.incidentsID }
+                .reduce(UInt64(0)) { $0.saturatingAdd($1.revisions) }
+            if incidents > 0 { object.member("incidents_affected", incidents, to: &body) }
         }
         if let drop = estimate.drop {
             drop.events.append(in: &object, to: &body)
