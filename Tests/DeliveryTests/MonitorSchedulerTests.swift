@@ -31,7 +31,8 @@ struct MonitorSchedulerTests {
         advance(&scheduler, book, at: 1)
         #expect(scheduler.leaseRequests.isEmpty && scheduler.deadline == nil)
         _ = book.apply(
-            .create(MonitorDefinition(name: "m", rule: MonitorRule())), at: Self.moment(1).wall)
+            .create(MonitorDefinition(name: "m", rule: MonitorRule())), at: Self.moment(1).wall,
+            logTime: Self.moment(1).wall)
         advance(&scheduler, book, at: 2)
         #expect(scheduler.leaseRequests.count == 1 && scheduler.questions.isEmpty)
         book.holder = Self.gateway
@@ -66,5 +67,17 @@ struct MonitorSchedulerTests {
         observe(71...200, isHeld: true)
         #expect(
             watch.resumedAt == Self.moment(71).wall && watch.interruptedAt == Self.moment(50).wall)
+    }
+
+    @Test func `a jump of the clock forwards is an outage, and one backwards only moves the last`()
+    {
+        var watch = OutageWatch()
+        for second in 1...100 {
+            let wall = Self.moment((20..<60).contains(second) ? second + 3_600 : second).wall
+            let moment = Moment(now: Self.moment(second).now, wall: wall)
+            watch.observe(takesEvents: true, isHeldByAnother: false, at: moment)
+            if second == 59 { #expect(watch.resumedAt == Self.moment(3_620).wall) }
+        }
+        #expect(watch.resumedAt == Self.moment(21).wall)
     }
 }

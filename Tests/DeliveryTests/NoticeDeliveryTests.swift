@@ -239,7 +239,8 @@ import Testing
 
     @Test mutating func `monitors need a gateway that evaluates them`() {
         _ = book.apply(
-            .create(MonitorDefinition(name: "m", rule: MonitorRule())), at: NoticeSamples.start)
+            .create(MonitorDefinition(name: "m", rule: MonitorRule())), at: NoticeSamples.start,
+            logTime: NoticeSamples.start)
         var sent: [Bool] = [step(at: 0) == .send]
         book.holder = Self.gateway
         sent.append(step(at: 100) == .send)

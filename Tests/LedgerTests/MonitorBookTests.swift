@@ -189,7 +189,8 @@ import Testing
         for number in 0...MonitorLimits.dismissals {
             var dismissal = Dismissal(script: UInt64(number), problem: .hung, through: .zero)
             dismissal.application = number == 0 ? "payroll" : "shop"
-            _ = book.apply(.dismiss(dismissal), at: Timestamp(microseconds: 1))
+            let time = Timestamp(microseconds: 1)
+            _ = book.apply(.dismiss(dismissal), at: time, logTime: time)
         }
         #expect(book.dismissal(of: 0, .hung) != nil && book.dismissal(of: 1, .hung) == nil)
         var bytes: [UInt8] = []

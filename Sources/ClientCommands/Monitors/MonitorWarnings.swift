@@ -85,7 +85,11 @@ struct MonitorWarnings {
     func printIdle(among names: [String]) {
         for name in names {
             let target = "/v1/monitor-previews?monitor=\(PercentEncoding.encode(name))"
-            guard let response = ask(IdempotentRequest.post(target, Array("{}".utf8))),
+            var body: [UInt8] = []
+            var object = JSONObjectWriter(to: &body)
+            object.member("name", name, to: &body)
+            object.close(to: &body)
+            guard let response = ask(IdempotentRequest.post(target, body)),
                 case let preview = MonitorText(response), preview.scheduledCount == 0,
                 let watches = preview.watches
             else { continue }

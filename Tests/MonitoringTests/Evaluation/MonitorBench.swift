@@ -58,7 +58,7 @@ struct MonitorBench {
     mutating func command(_ change: MonitorChange) {
         let time: Timestamp = log.time(at: wall)
         log.append(action: "monitors/update", at: wall)
-        messageCount += book.apply(change, at: time).count
+        messageCount += book.apply(change, at: time, logTime: time).count
     }
 
     mutating func create(

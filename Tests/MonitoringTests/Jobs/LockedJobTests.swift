@@ -76,7 +76,7 @@ private struct LockedJob {
         skipsFail = dice.chance(20)
         // The large counts exceed `JobRuns.resultLimit`, and as days also the history.
         otherRuns = grouping == .whole ? dice.pick([0, 1, 70]) : dice.pick([0, 1])
-        skipCount = otherRuns == 0 && dice.chance(60) ? 70 : dice.number(1...4)
+        skipCount = dice.chance(otherRuns == 0 ? 60 : 0) ? 70 : dice.number(1...4)
     }
 
     static func note(earlierStart: Int?, isFailed: Bool = false) -> String {

@@ -99,7 +99,15 @@ def test_the_message_about_a_lone_refusal_shows_that_other_mail_gets_through(sta
         assert diagnosis(server) == {("mail-failing", "")}
 
 
-def test_a_post_or_registration_whose_mail_is_dropped_is_told_so(start_cluster, tls):
+def test_an_unknown_address_in_the_first_mail_says_nothing_against_the_server(start_cluster, tls):
+    with mock_server(tls, replies={"RCPT": "550 5.1.1 no"}) as mock:
+        server = start_cluster(serve=True, flags=mock.flags)
+        server.run("mail", "test", OPS, "--from", PAT, code=1)
+        assert "SMTP 550 5.1.1" in server.run("mail", "show").stdout and diagnosis(server) == set()
+
+
+@pytest.mark.parametrize("is_log_ahead", [False, True])
+def test_a_post_or_registration_whose_mail_is_dropped_is_told_so(start_cluster, tls, is_log_ahead):
     def statuses(*events):
         kind = [("Content-Type", "application/x-ndjson")]
         return [
@@ -110,7 +118,9 @@ def test_a_post_or_registration_whose_mail_is_dropped_is_told_so(start_cluster, 
         return event(name, application="planox2", script_name=name, notes=["an error"])
 
     with mock_server(tls, replies={"RCPT": "451 later"}) as mock:
-        server = start_cluster(serve=True, flags=mock.flags)
+        server = start_cluster(serve=True, flags=mock.flags, fake_clock=is_log_ahead)
+        if is_log_ahead:
+            server.advance(-0.5)
         crowd = ", ".join(f"ops{number}@example.com" for number in range(16))
         rules = f'from = {PAT}\nwelcome = on\nalert = notes contains "error" -> {crowd}\n'
         server.call("POST", "/api/v1/alerts/update", {"rules": rules})

@@ -20,7 +20,12 @@ YEAR = 365 * DAY
 TIMEOUT = 60
 FLAGS = ("--sink-allow", "127.0.0.1")
 EMAIL, PASSWORD = "bob@example.com", "a long password"
-SCHEDULES = {"every": ("--every", "1m"), "cron": ("--cron", "* * * * *"), "hang": ("--max-duration", "1m")}
+# Each step of the clock is an outage, after which a monitor waits for its grace. A grace needs a schedule.
+SCHEDULES = {
+    "every": ("--every", "1m"),
+    "cron": ("--cron", "* * * * *"),
+    "hang": ("--max-duration", "1m", "--every", "1d"),
+}
 STORIES = 2 if Run.is_sample else 12
 # The first story always leaves the log far ahead.
 SEEDS = [0, *range(sample_begin(STORIES), sample_begin(STORIES) + STORIES - 1)]
@@ -55,7 +60,7 @@ class Site:
     def watch_jobs(self, when):
         for kind, flags in SCHEDULES.items():
             self.jobs.append(f"{kind}-{when}")
-            self.watch(self.jobs[-1], *flags, *(() if kind == "hang" else ("--grace", "2s")))
+            self.watch(self.jobs[-1], *flags, "--grace", "2s")
 
     def row(self, script, outcome="ok", ago=0, file="jobs"):
         """Without an outcome the run stays open. Each script has a host, so that its news never waits."""
@@ -199,6 +204,9 @@ def test_five_minutes_after_the_clock_is_right(start_cluster, receiver, seed, ho
         print(f"the clock is {error:+} s off", "at a start" if at_start else "while running")
         site.set_wrong(error, at_start)
         site.post(site.row("other"))
+        if draw.random() < 0.5:
+            site.step(10 * MINUTE)
+            site.post(site.row("other"))
         if draw.random() < 0.7 or seed == 0:
             site.watch_jobs(f"wrong{number}")
             sessions.append(site.log_in())
@@ -230,6 +238,24 @@ def test_a_short_time_behind_ends_no_session_and_raises_no_alert(start_cluster, 
     site.step(-YEAR)
     site.until_evaluated(site.row("muted", "failed"))
     assert site.news("muted") == []
+
+
+def test_a_long_time_behind_changes_no_date_of_an_incident_or_monitor(start_cluster, receiver):
+    site = Site(start_cluster(serve=True, fake_clock=True, flags=FLAGS), receiver)
+    site.watch("failing")
+    site.until_evaluated(site.row("failing", "failed"))
+
+    def dates():
+        monitors = site.cluster.call("GET", "/v1/monitors")["monitors"]
+        return [site.open_incidents()["failing"]["opened_at"], *(row["created_at"] for row in monitors)]
+
+    before = dates()
+    site.set_wrong(-YEAR, at_start=True)
+    site.post(site.row("other"))
+    site.step(4 * MINUTE)
+    until(lambda: dates() != before, TIMEOUT, "the dates follow the clock")
+    site.step(YEAR)
+    until(lambda: dates() == before, TIMEOUT, "the dates return")
 
 
 def test_a_released_store_that_is_a_year_ahead_says_so_until_the_upgrade_is_finished(start_cluster, receiver):

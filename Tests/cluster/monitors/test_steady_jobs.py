@@ -154,7 +154,10 @@ def test_after_an_upgrade_jobs_that_stopped_long_ago_share_one_message(start_clu
     server.binaries.clear()
     server.restart()
     until(lambda: "30 jobs" in server.run("monitor", "list").stdout, 90, "the jobs are watched", 0.3)
-    server.clock.move(HOUR)
+    # A jump of the clock would be a new outage. The command makes the monitors see each step.
+    for _ in range(16 * 15):
+        server.clock.move(4)
+        server.call("POST", "/v1/monitors/nightly/unmute")
     until(lambda: len(incidents(server, "nightly")) == 30 and owed(server) == 0, 90, "all are reported")
     assert (
         len(bodies(smtp)) == 1 and len(incidents(server, "strict")) == 30 and not incidents(server, "paged")

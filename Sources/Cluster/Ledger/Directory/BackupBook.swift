@@ -42,9 +42,9 @@ package struct BackupBook: Equatable, Sendable {
         rows.append(row)
     }
 
-    mutating func moveBack(to now: Timestamp) {
-        for offset in rows.indices { rows[offset].moveBack(to: now) }
-        restoredAt = restoredAt.map { min($0, now) }
+    mutating func mapTimes(_ transform: (Timestamp) -> Timestamp) {
+        for offset in rows.indices { rows[offset].mapTimes(transform) }
+        restoredAt = restoredAt.map(transform)
     }
 
     mutating func restart(restoredAt time: Timestamp) { (rows, restoredAt) = ([], time) }
@@ -115,10 +115,10 @@ package struct BackupRow: Equatable, Sendable {
         }
     }
 
-    fileprivate mutating func moveBack(to now: Timestamp) {
-        last.time = min(last.time, now)
-        if earlierSuccess?.time ?? now > now { earlierSuccess?.time = now }
-        runs = runs.map { min($0, now) }
+    fileprivate mutating func mapTimes(_ transform: (Timestamp) -> Timestamp) {
+        last.time = transform(last.time)
+        if let time = earlierSuccess?.time { earlierSuccess?.time = transform(time) }
+        runs = runs.map(transform).sorted()
     }
 
     fileprivate init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {

@@ -10,8 +10,9 @@ package import Records
 ///    needs a time. Sessions, monitors, mail and alerts go by the last reading.
 /// 2. When that has lasted for `settlingMicroseconds`, stored times in the future move back to the
 ///    clock. The wait protects them from a host that boots with its clock behind.
-/// 3. When the clock has reached the log's time, the leader ends the readings. If it was the clock
-///    that was wrong, it has just jumped, so waits that began meanwhile start again.
+/// 3. When the clock has reached the log's time, the leader ends the readings. If it has jumped
+///    there, it was the clock that was wrong. Then the moved times return, and waits that began
+///    meanwhile start again. Sessions and invitations stay shortened, which is the safe side.
 ///
 /// Retention never uses a reading: it keeps its guard, and waits for the log's time.
 package struct ClockReading: Equatable, Sendable {
@@ -24,6 +25,7 @@ package struct ClockReading: Equatable, Sendable {
     package let clock: Timestamp
     /// The time of the entry with this reading.
     let logTime: Timestamp
+    fileprivate var moved: MovedTimes = .init()
 
     package init(_ clock: Timestamp, at logTime: Timestamp, after previous: ClockReading?) {
         since = previous.flatMap { $0.clock.isFarAhead(of: clock) ? nil : $0.since } ?? clock
@@ -37,6 +39,9 @@ package struct ClockReading: Equatable, Sendable {
     package func settles(after previous: ClockReading?) -> Bool {
         isSettled && previous?.isSettled == false
     }
+
+    /// Whether the clock is about to reach the log's time without a jump.
+    package var isClose: Bool { !logTime.isFarAhead(of: clock) }
 
     package func isCurrent(at now: Timestamp) -> Bool {
         clock.microseconds(until: now).magnitude < Self.precisionMicroseconds
@@ -53,6 +58,7 @@ package struct ClockReading: Equatable, Sendable {
     func append(to bytes: inout [UInt8]) {
         bytes.append(StateSection.clockReading.rawValue)
         for time in [since, clock, logTime] { bytes.append(littleEndian: time.microseconds) }
+        moved.append(to: &bytes)
     }
 
     /// Reads the section, if there is one.
@@ -63,6 +69,7 @@ package struct ClockReading: Equatable, Sendable {
         since = try cursor.time(bytes)
         clock = try cursor.time(bytes)
         logTime = try cursor.time(bytes)
+        moved = try MovedTimes(&cursor, bytes)
     }
 }
 
@@ -78,9 +85,14 @@ extension Directory {
     mutating func setClock(_ clock: Timestamp?, at logTime: Timestamp) {
         let previous = clockReading
         clockReading = clock.map { ClockReading($0, at: logTime, after: previous) }
+        guard let previous else { return }
         if let clockReading {
-            if clockReading.settles(after: previous) { moveBack(to: clockReading.clock) }
-        } else if let previous {
+            self.clockReading?.moved = previous.moved
+            guard clockReading.settles(after: previous) else { return }
+            mapTimes(previous.moved.original)
+            moveBack(to: clockReading.clock)
+        } else if !previous.isClose {
+            mapTimes(previous.moved.original)
             mail.renewOwed(at: previous.logTime)
         }
     }
@@ -88,22 +100,29 @@ extension Directory {
     /// Moves the stored times from which something is waited for back to `now`, if they are later.
     /// Ends that a client chose, as of a mute or a token, stay.
     private mutating func moveBack(to now: Timestamp) {
+        var times: Set<Timestamp> = []
+        mapTimes { times.insert($0).memberAfterInsert }
+        let moved = MovedTimes(times, to: now)
+        mapTimes(moved.moved)
+        clockReading?.moved = moved
         sessionTable.updateAll { row in
             let error = min(row.createdAt.microseconds(until: now), 0)
             row.endsAt = row.endsAt?.advanced(byMicroseconds: error)
             (row.createdAt, row.usedAt) = (min(row.createdAt, now), min(row.usedAt, now))
         }
         rebuildSessionExpiries()
-        tokenTable.updateAll { $0.lastUsedOn = $0.lastUsedOn.map { min($0, now.startOfDay) } }
-        userTable.updateAll { row in
-            row.lastUsedOn = row.lastUsedOn.map { min($0, now.startOfDay) }
-            if row.link?.signedInAt ?? now > now { row.link?.signedInAt = now }
-        }
-        if provider?.carriesLinksSince ?? now > now { provider?.carriesLinksSince = now }
-        monitors.moveBack(to: now)
         mail.moveBack(to: now)
-        backups.moveBack(to: now)
         invitations.moveBack(to: now)
+    }
+
+    /// Replaces the times whose move can be undone.
+    private mutating func mapTimes(_ transform: (Timestamp) -> Timestamp) {
+        userTable.updateAll { row in
+            if let time = row.link?.signedInAt { row.link?.signedInAt = transform(time) }
+        }
+        if let time = provider?.carriesLinksSince { provider?.carriesLinksSince = transform(time) }
+        monitors.mapTimes(transform)
+        backups.mapTimes(transform)
     }
 }
 

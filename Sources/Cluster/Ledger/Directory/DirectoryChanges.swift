@@ -86,7 +86,7 @@ extension Directory {
         case .setMailServer(let server): set(mailServer: server, at: time)
         case .target(let change): apply(target: change, at: time)
         case .setProvider(let provider, _): set(provider: provider, at: time)
-        case .signIn(let signIn): return apply(signIn, at: time)
+        case .signIn(let signIn): return apply(signIn, at: logTime)
         case .recordReads(let isOn): recordsReads = isOn
         case .notify(let recipients): findings.notify = recipients
         case .backup(let change): backups.apply(change)

@@ -18,14 +18,24 @@ extension Directory {
     /// Whether the use is of a token or user, and on a later day than the recorded one.
     package func isOnNewDay(_ use: SessionUse) -> Bool {
         let day = use.usedAt.startOfDay
-        if let token = token(use.session) { return token.lastUsedOn ?? .absent < day }
-        return user(use.user).map { $0.lastUsedOn ?? .absent < day } ?? false
+        if let token = token(use.session) { return replaces(token.lastUsedOn, with: day) }
+        return user(use.user).map { replaces($0.lastUsedOn, with: day) } ?? false
+    }
+
+    /// While the log's time is ahead, a recorded day can lie in the future.
+    private func replaces(_ recorded: Timestamp?, with day: Timestamp) -> Bool {
+        guard let recorded else { return true }
+        return recorded < day || recorded > max(day, clockReading?.clock ?? recorded)
     }
 
     mutating func noteDay(of use: SessionUse, at time: Timestamp) {
         let day = min(use.usedAt, time).startOfDay
-        tokenTable.update(use.session) { $0.lastUsedOn = max($0.lastUsedOn ?? day, day) }
-        userTable.update(use.user) { $0.lastUsedOn = max($0.lastUsedOn ?? day, day) }
+        if replaces(token(use.session)?.lastUsedOn, with: day) {
+            tokenTable.update(use.session) { $0.lastUsedOn = day }
+        }
+        if replaces(user(use.user)?.lastUsedOn, with: day) {
+            userTable.update(use.user) { $0.lastUsedOn = day }
+        }
     }
 
     func appendLastUses(to bytes: inout [UInt8]) {

@@ -144,14 +144,14 @@ extension Directory {
         }
         row.link = ProviderLink(
             identity: person.identity, roles: signIn.roles,
-            signedInAt: old?.link?.signedInAt ?? time)
+            signedInAt: old?.link?.signedInAt ?? clock(at: time))
         if let values = signIn.values {
             let isDoubtful = person.verification == .unverified || row.email != person.email
             row.link?.values = values
             row.link?.hasDoubtfulAddress = isDoubtful
         }
         if row != old { row.updatedAt = time }
-        if signIn.denial == nil { row.link?.signedInAt = time }
+        if signIn.denial == nil { row.link?.signedInAt = clock(at: time) }
         return row
     }
 
@@ -174,7 +174,7 @@ extension Directory {
         }
         if user(row.id) == nil { userTable.insert(row) }
         userTable.update(row.id) { $0 = row }
-        session.endsAt = provider.end(ofSessionFrom: time)
-        return signIn.denial != nil || create(session, at: time)
+        session.endsAt = provider.end(ofSessionFrom: clock(at: time))
+        return signIn.denial != nil || create(session, at: clock(at: time))
     }
 }

@@ -24,7 +24,7 @@ extension Ledger {
         if let reading = directory.clockReading {
             guard reading.settles(after: previous) else { return }
             alerts.moveBack(to: reading.clock, directory.mail.rules)
-        } else if let previous {
+        } else if let previous, !previous.isClose {
             alerts.renewEnded(at: previous.logTime, directory.mail.rules)
         }
     }

@@ -50,17 +50,23 @@ package struct IncidentTable: Equatable, Sendable {
 
     /// Forgets the runs from `end` on, and moves later times to `time`.
     mutating func rewind(to end: Sequence, at time: Timestamp) {
-        func forgetting(_ original: Incident) -> Incident {
-            var incident = Incident(
-                id: original.id, key: original.key, monitorName: original.monitorName,
-                cause: original.cause, openedAt: min(original.openedAt, time))
-            incident.announcedAt = original.announcedAt.map { min($0, time) }
-            incident.closure = original.closure
-            incident.forgetRuns(from: end)
-            return incident
+        mapTimes { min($0, time) }
+        updateAll { $0.forgetRuns(from: end) }
+    }
+
+    mutating func mapTimes(_ transform: (Timestamp) -> Timestamp) {
+        updateAll { incident in
+            incident.openedAt = transform(incident.openedAt)
+            incident.announcedAt = incident.announcedAt.map(transform)
         }
-        openByKey = openByKey.mapValues(forgetting)
-        closed = closed.map(forgetting)
+    }
+
+    private mutating func updateAll(_ change: (inout Incident) -> Void) {
+        for (key, var incident) in openByKey {
+            change(&incident)
+            openByKey[key] = incident
+        }
+        for offset in closed.indices { change(&closed[offset]) }
     }
 
     init() {}

@@ -10,11 +10,10 @@ package struct MonitorRow: Equatable, Identifiable, Sendable {
     /// From 1, never given twice.
     package let id: UInt64
     package internal(set) var definition: MonitorDefinition
-    /// The log's time, like `checkedThrough`.
-    package let createdAt: Timestamp
-    /// When its rule was last changed, by the leader's clock.
+    package internal(set) var createdAt: Timestamp
+    /// When its rule was last changed.
     package internal(set) var changedAt: Timestamp
-    /// Due times until then have been compared with its runs.
+    /// Due times until then, by the log's time, have been compared with its runs.
     package internal(set) var checkedThrough: Timestamp
     package internal(set) var mutedUntil: Timestamp?
     /// nil until its rule has been evaluated under `LogRules.v5`.
@@ -168,7 +167,7 @@ package struct MonitorBook: Equatable, Sendable {
         guard offset(of: definition.name) == nil else { return }
         monitorCount += 1
         let row = MonitorRow(
-            id: monitorCount, definition: definition, createdAt: logTime, changedAt: time,
+            id: monitorCount, definition: definition, createdAt: time, changedAt: time,
             checkedThrough: logTime)
         monitors.insert(row, at: monitors.partitionPoint { $0.name < definition.name })
         namesByID[row.id] = row.name
@@ -333,18 +332,17 @@ package struct MonitorBook: Equatable, Sendable {
 
     // MARK: A wrong clock, and a restore
 
-    /// Moves the times that a wrong clock has put after `now` back to it.
-    mutating func moveBack(to now: Timestamp) {
+    /// Replaces the times that the leader's clock has given.
+    mutating func mapTimes(_ transform: (Timestamp) -> Timestamp) {
         let before = self
-        for offset in monitors.indices {
-            monitors[offset].changedAt = min(monitors[offset].changedAt, now)
+        for (offset, row) in monitors.enumerated() {
+            monitors[offset].createdAt = transform(row.createdAt)
+            monitors[offset].changedAt = transform(row.changedAt)
         }
-        for (key, row) in dismissals where row.dismissedAt > now {
-            dismissals[key]?.dismissedAt = now
-        }
-        quietTimes.moveBack(to: now)
-        unjudged.rewind(monitors, to: now)
-        incidents.rewind(to: .greatest, at: now)
+        for (key, row) in dismissals { dismissals[key]?.dismissedAt = transform(row.dismissedAt) }
+        quietTimes.mapTimes(transform)
+        unjudged.mapTimes(of: monitors, transform)
+        incidents.mapTimes(transform)
         if self != before { revision += 1 }
     }
 

@@ -75,7 +75,22 @@ package struct PeriodTable: Equatable, Sendable {
         (periods[monitor], scheduledAt[monitor]) = (nil, nil)
     }
 
-    /// Forgets times that a wrong clock, or a restored log's, had put after `time`.
+    /// Replaces all times but the end of a present mute, which a client chose.
+    mutating func mapTimes(of monitors: [MonitorRow], _ transform: (Timestamp) -> Timestamp) {
+        evaluatedAt = evaluatedAt.map(transform)
+        scheduledAt = scheduledAt.mapValues(transform)
+        let muteEnds = Set(monitors.compactMap(\.mutedUntil))
+        periods = periods.mapValues { list in
+            list.compactMap { original in
+                var period = original
+                period.from = transform(period.from)
+                if !muteEnds.contains(period.until) { period.until = transform(period.until) }
+                return period.from < period.until ? period : nil
+            }
+        }
+    }
+
+    /// Forgets times that a restored log's clock had put after `time`.
     mutating func rewind(_ monitors: [MonitorRow], to time: Timestamp) {
         evaluatedAt = evaluatedAt.map { min($0, time) }
         scheduledAt = scheduledAt.mapValues { min($0, time) }

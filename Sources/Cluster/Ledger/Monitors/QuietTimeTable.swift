@@ -38,8 +38,8 @@ package struct QuietTimeTable: Equatable, Sendable {
         rows.append(QuietTimeRow(id: count, monitor: monitor, createdAt: now, time: time))
     }
 
-    mutating func moveBack(to now: Timestamp) {
-        for offset in rows.indices { rows[offset].createdAt = min(rows[offset].createdAt, now) }
+    mutating func mapTimes(_ transform: (Timestamp) -> Timestamp) {
+        for offset in rows.indices { rows[offset].createdAt = transform(rows[offset].createdAt) }
     }
 
     @discardableResult

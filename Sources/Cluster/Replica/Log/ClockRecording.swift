@@ -19,11 +19,11 @@ extension ReplicatedLog {
     }
 
     /// Records the readings that must not wait for another entry: the first, the one that moves stored
-    /// times back, and the end.
+    /// times back, the one that shows that the clock is close, and the end.
     mutating func reviewClock(_ turn: inout Turn) {
         guard serves else { return }
         let reading = dueReading(turn)
-        if reading?.since != proposedReading?.since
+        if reading?.since != proposedReading?.since || reading?.isClose != proposedReading?.isClose
             || reading?.settles(after: proposedReading) == true
         {
             propose(reading, &turn)

@@ -8,7 +8,7 @@
 struct RunAssembler {
     /// Hosts among which a step error's run is looked for: scriptEvent.log names none.
     private static let hostLimit: Int = 8
-    /// Outages that are remembered. A session that an older one ended stays running.
+    /// Outages that wait for Access.log. Beyond it the oldest takes effect.
     private static let outageLimit: Int = 64
     /// A 146 line belongs to a run that starts within this time.
     private static let requestMilliseconds: Int = 60_000
@@ -26,7 +26,8 @@ struct RunAssembler {
     private var hosts: [String] = []
     /// The latest time of an entry since the clock was last set back.
     private var time: Int?
-    /// Starts, stops and crashes that Access.log has not reached. They also end its late sessions.
+    /// Starts, stops and crashes that Access.log has not reached. Until it does, the sessions that they
+    /// end stay in the table, because their own ends may still arrive.
     private var outages: [LogEntry] = []
     private(set) var hasRuns: Bool = false
 
@@ -37,13 +38,17 @@ struct RunAssembler {
 
     /// The runs that later lines may still change.
     var liveEvents: [RunEvent] {
-        schedules.all.compactMap(event) + sessions.all.compactMap(\.event)
+        var sessions = sessions
+        for outage in outages { sessions.loseAll(startedBy: outage.time, by: outage) }
+        return schedules.all.compactMap(event) + sessions.all.compactMap(\.event)
     }
 
     mutating func apply(_ entry: LogEntry) {
-        if entry.followsJump { (time, outages) = (nil, []) }
-        time = max(time ?? entry.time, entry.time)
-        while entry.log == .access, let outage = outages.first, outage.time < entry.time {
+        time = entry.followsJump ? entry.time : max(time ?? entry.time, entry.time)
+        while let outage = outages.first,
+            entry.log == .access && outage.time < entry.time || entry.followsJump
+                || outages.count > Self.outageLimit
+        {
             sessions.loseAll(startedBy: outage.time, by: outages.removeFirst())
         }
         clock.observe(entry)
@@ -225,8 +230,9 @@ struct RunAssembler {
 
     private mutating func loseRuns(by entry: LogEntry) {
         let isGap: Bool = entry.id == MessageID.gap
-        if !isGap { outages = outages.suffix(Self.outageLimit - 1) + [entry] }
-        if !isGap || entry.log == .access {
+        if !isGap {
+            outages.append(entry)
+        } else if entry.log == .access {
             sessions.loseAll(startedBy: latestStart(for: entry), by: entry)
         }
         guard !isGap || entry.log == .event else { return }

@@ -129,7 +129,7 @@ package struct Incident: Equatable, Identifiable, Sendable {
     /// Kept, because an incident outlasts its monitor.
     package let monitorName: String
     package var cause: IncidentCause
-    package let openedAt: Timestamp
+    package var openedAt: Timestamp
     /// When the newest message about it was queued; nil if none was.
     package var announcedAt: Timestamp?
     package var closure: Closure?

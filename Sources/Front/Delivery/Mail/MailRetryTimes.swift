@@ -3,8 +3,8 @@ import Records
 
 /// When owed mail is due on this gateway's monotonic clock.
 ///
-/// The directory has due times in the log's time, which can be far ahead after a leader's clock was
-/// wrong. So a retry is also due once its pause has elapsed since this gateway saw the failure.
+/// The directory has due times by the leader's clock, which can be wrong, and before rules 8 by the
+/// log's time. So a retry is also due once its pause has elapsed since this gateway saw the failure.
 struct MailRetryTimes: Sendable {
     /// No pause is longer than the life of a mail.
     private static let longestMicroseconds: Int64 = .init(MailLimits.lifetime)

@@ -25,11 +25,17 @@ struct OutageWatch: Sendable {
     /// Call it at least every few seconds. `takesEvents`: the cluster has a leader, and room on its disks.
     mutating func observe(takesEvents: Bool, isHeldByAnother: Bool, at moment: Moment) {
         wasSetBack = lastWall.isFarAhead(of: moment.wall)
+        if wasSetBack, resumedAt != .absent {
+            // The last outage stays as long ago as it was.
+            resumedAt = resumedAt.advanced(
+                byMicroseconds: lastWall.microseconds(until: moment.wall))
+            interruptedAt = interruptedAt.map { min($0, resumedAt) }
+        }
         lastWall = moment.wall
         guard takesEvents else { return }
         let hasGap = heardAt.map {
             moment.now.nanoseconds(since: $0.now) > Self.outageNanoseconds
-                || moment.wall.isFarAhead(of: $0.wall) || $0.wall.isFarAhead(of: moment.wall)
+                || moment.wall.isFarAhead(of: $0.wall)
         }
         if hasGap ?? true {
             (interruptedAt, resumedAt, isOwnStart) = (heardAt?.wall, moment.wall, heardAt == nil)

@@ -60,9 +60,14 @@ package struct GatewayState {
     /// The encrypted `HostReport`; empty unless `daybook serve` runs as a member.
     package var hostReport: [UInt8] = []
 
-    /// False only if no mail is owed, and none has failed since `time`.
-    package func mayHaveUndeliveredMail(since time: Timestamp) -> Bool {
-        owesMail || notifiedAt.map { $0 >= time } ?? false
+    /// The earliest time that mail can have if a recent entry stamped `logTime` has caused it.
+    package func mailTime(from logTime: Timestamp) -> Timestamp {
+        directory?.earliestClock(from: logTime) ?? logTime
+    }
+
+    /// False only if no mail is owed, and none has failed since the entry stamped `logTime`.
+    package func mayHaveUndeliveredMail(since logTime: Timestamp) -> Bool {
+        owesMail || notifiedAt.map { $0 >= mailTime(from: logTime) } ?? false
     }
 
     /// Whether the log's rules give events owners. Before that, whoever may read sees everything.

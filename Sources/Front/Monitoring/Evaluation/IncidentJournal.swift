@@ -145,8 +145,8 @@ struct IncidentJournal: Sendable {
         }
     }
 
-    mutating func noteProgress(of monitor: UInt64, _ time: EvaluationTime) {
-        queue.append(Change(monitor: monitor, transition: nil, checked: time.logged))
+    mutating func noteProgress(of monitor: UInt64, checked: Timestamp) {
+        queue.append(Change(monitor: monitor, transition: nil, checked: checked))
     }
 
     private func hasRoom(for monitor: UInt64) -> Bool {

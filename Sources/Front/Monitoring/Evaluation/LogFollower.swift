@@ -89,7 +89,8 @@ struct LogFollower: Sendable {
         askedAt = nil
         guard let slice else { return }
         let records: SliceRecords
-        do throws(MonitorFault) { records = try SliceRecords(slice, now: time, isNew: true) } catch {
+        do throws(MonitorFault) { records = try SliceRecords(slice, now: time, isNew: true) } catch
+        {
             fault = error
             return
         }

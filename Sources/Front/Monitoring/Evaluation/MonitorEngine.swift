@@ -323,6 +323,10 @@ package struct MonitorEngine: Sendable {
             state.watch.createdAt = min(row.createdAt, row.changedAt)
             state.watch.scheduledAt = book.unjudged.scheduledAt(of: row)
             state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
+            // A hanging run may have been removed. Only the runs up to here show a successor that it is alive.
+            if isReplaced, incidents[state.id]?.contains(where: { $0.0.problem == .hung }) == true {
+                journal.noteProgress(of: state.id, checked: follower.logged)
+            }
             follower.rewind(to: state.next)
             faults.remove(state.id)
             live.insert(state)

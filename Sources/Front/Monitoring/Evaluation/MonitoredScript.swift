@@ -99,7 +99,7 @@ struct MonitoredScript: Sendable {
         if let moment, moment.now < moment.endOfOutage,
             min(memories[place].troubledAt, memories[0].troubledAt) <= moment.now
         {
-            journal.noteProgress(of: moment.monitor, moment.time)
+            journal.noteProgress(of: moment.monitor, checked: moment.time.logged)
         }
         for changed in [0, place]
         where run.start > script.jobs[changed].runs.newest?.start ?? .absent {

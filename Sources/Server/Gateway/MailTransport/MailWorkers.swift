@@ -163,7 +163,8 @@ final class MailWorkers: BackgroundWork {
     ) -> Bool {
         guard receipt.verdict == .appended else { return false }
         let mails = MailScheduler.undelivered(
-            for: receipt.sequence, since: receipt.recordedAt, in: state.directory?.mail)
+            for: receipt.sequence, since: state.mailTime(from: receipt.recordedAt),
+            in: state.directory?.mail)
         guard !mails.isEmpty else { return false }
         desk.wait(
             for: mails, .receipt(receipt), exchange: connection.exchangeID, item: item, now: now)
@@ -179,7 +180,7 @@ final class MailWorkers: BackgroundWork {
             let user = state.directory?.user(id)
         else { return false }
         let mails = MailScheduler.undelivered(
-            for: id, since: user.updatedAt, in: state.directory?.mail)
+            for: id, since: state.mailTime(from: user.updatedAt), in: state.directory?.mail)
         guard !mails.isEmpty else { return false }
         desk.wait(for: mails, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)
         return true

@@ -28,7 +28,9 @@ extension GatewayState {
     /// Why no mail gets through. nil without a mail server, because no later attempt could clear it.
     package var lastMailError: String? {
         guard sendsMail else { return nil }
-        return directory?.targets.lastDelivery(to: TargetOutcome.mailServerName)?.outcome.error
+        let error = directory?.targets.lastDelivery(to: TargetOutcome.mailServerName)?.outcome.error
+        // The first attempt is always stored as the server's result, so that new settings clear it.
+        return error.flatMap { MailFailure.isUnknownAddress($0) ? nil : $0 }
     }
 
     /// Chooses a mail's sender, as `MailLetter` takes it: empty for that of the alert rules, or if

@@ -104,6 +104,9 @@ package struct FailingSenders: Sendable {
         case .token(let id):
             guard let token = state.directory?.token(id),
                 token.revokedAt ?? row.lastAt <= row.lastAt
+                    // A revocation has the log's time, so while that is ahead only the reason tells.
+                    || state.directory?.clockReading != nil
+                        && row.reason == Refusal(.invalidToken).lossReason
             else { return nil }
             (view.token, view.tokenName) = (id.description, token.name)
             view.application = token.application
