@@ -167,15 +167,17 @@ extension ClusterExamination {
         let remedy =
             delaysWaits
             ? ". Until the upgrade is finished, monitors and alert rules may stay silent, mutes may "
-                + "not hold, sessions last too long, and no heartbeat is sent." : "; wait."
+                + "not hold, sessions last too long, and no heartbeat is sent."
+            : ". If the clocks are right, wait."
         findings.append(
             Finding(
                 .logAhead,
                 problem:
                     "The log's time is \(DurationText.text(milliseconds: ahead)) ahead of \(clocks) clocks, because a "
-                    + "leader's clock was ahead.",
+                    + "leader's clock was ahead, or because the clocks are now behind.",
                 meaning:
-                    "New events get times in the future until the clocks have caught up. "
+                    "If the clocks are behind, correct them: monitors miss the runs that lie over a day "
+                    + "ahead of them. New events get times in the future until the clocks have caught up. "
                     + "Compaction by age does not run while the gap exceeds 5 minutes, and other "
                     + "scheduled compactions may wait as long. No event is lost" + remedy,
                 command: daybook(delaysWaits ? "upgrade status" : "status")))

@@ -73,7 +73,7 @@ class Site:
         self.cluster.append(rows)
 
     def messages(self):
-        return [json.loads(request.body) for request in list(self.receiver.requests)]
+        return [json.loads(request.body) for request in list(self.receiver.requests) if request.body]
 
     def news(self, monitor):
         items = [item for message in self.messages() for item in message.get("incidents", [])]
@@ -103,9 +103,6 @@ class Site:
             return found if found in (200, 401) else None
 
         return until(status, TIMEOUT, "a verdict on the session") == 200
-
-    def log_ahead(self):
-        return max(row.get("log_ahead_ms", 0) for row in self.cluster.view().values()) / 1000
 
     def set_wrong(self, error, at_start):
         if not at_start:
@@ -165,15 +162,22 @@ def check_sessions(site, older):
 
 
 def check_retention(site):
-    """A compaction by age still refuses to run while the log is ahead."""
-    if site.log_ahead() > HOUR:
-        before = site.cluster.replay()
+    """As in 0.6.0, an expiry refuses to run while the log is ahead, and `latest` reaches the newest events."""
+    row = site.row("revised", None)
+    site.post(row)
+    site.post(row | {"stop_time": row["start_time"]})
+    before = site.cluster.replay()
+    is_ahead = datetime.fromisoformat(before[-1]["recorded_at"]).timestamp() > site.cluster.clock.now() + HOUR
+    if is_ahead:
         site.cluster.run("compact", "--policy", "expire:1", "--confirm", "--wait", code=1)
         assert site.cluster.replay() == before
+    site.cluster.run("compact", "--policy", "latest", "--confirm", "--wait")
+    assert site.cluster.replay() == [*before[:-2], before[-1]]
 
 
-def check_all(site, sessions):
+def check_all(site, sessions, failed=frozenset()):
     site.step(5 * MINUTE)
+    until(lambda: failed <= site.open_incidents().keys(), TIMEOUT, "the earlier failures are reported")
     site.watch_jobs("after")
     check_jobs(site)
     check_mute_and_suspend(site)
@@ -196,6 +200,9 @@ def test_five_minutes_after_the_clock_is_right(start_cluster, receiver, seed, ho
     )
     site = Site(cluster, receiver)
     site.watch_jobs("before")
+    site.watch("broken")
+    site.watch("meanwhile")
+    site.until_evaluated(site.row("broken", "failed"))
     sessions = [site.log_in()]
     for number in range(draw.randint(1, 3)):
         size = round(math.exp(draw.uniform(math.log(2 * MINUTE), math.log(YEAR))))
@@ -203,7 +210,8 @@ def test_five_minutes_after_the_clock_is_right(start_cluster, receiver, seed, ho
         at_start = draw.random() < 0.5
         print(f"the clock is {error:+} s off", "at a start" if at_start else "while running")
         site.set_wrong(error, at_start)
-        site.post(site.row("other"))
+        # The job's own clock is right.
+        site.post(site.row("other"), site.row("meanwhile", "failed", ago=error))
         if draw.random() < 0.5:
             site.step(10 * MINUTE)
             site.post(site.row("other"))
@@ -212,23 +220,26 @@ def test_five_minutes_after_the_clock_is_right(start_cluster, receiver, seed, ho
             sessions.append(site.log_in())
         site.set_wrong(-error, at_start=draw.random() < 0.3)
         site.post(site.row("other"))
-    check_all(site, sessions)
+    check_all(site, sessions, failed={"broken", "meanwhile"})
     cluster.stop_all()
 
 
 def test_a_short_time_behind_ends_no_session_and_raises_no_alert(start_cluster, receiver):
-    site = Site(start_cluster(serve=True, fake_clock=True, flags=FLAGS), receiver)
+    flags = (*FLAGS, "--heartbeat", "ops", "--heartbeat-every-s", "1")
+    site = Site(start_cluster(serve=True, fake_clock=True, flags=flags), receiver)
     site.watch("muted")
     site.cluster.run("monitor", "mute", "muted", "--host", "host-muted", "--for", "2h")
     session, runs = (
         site.log_in(),
         [site.row("early", None, file="ruled"), site.row("late", None, file="ruled")],
     )
-    site.post(runs[0])
+    site.until_evaluated(runs[0])
     site.set_wrong(-YEAR, at_start=True)
     site.post(runs[1])
+    until(lambda: "monitors are not being evaluated" in site.cluster.log(), TIMEOUT, "the heartbeat stops")
     site.step(YEAR)
     site.until_evaluated()
+    assert set(site.news("control")) == {"opened"}
     assert site.admits(session) and not any(map(site.is_alerted, runs))
     site.step(11 * MINUTE)
     until(lambda: all(map(site.is_alerted, runs)), TIMEOUT, "both alerts")
@@ -236,6 +247,8 @@ def test_a_short_time_behind_ends_no_session_and_raises_no_alert(start_cluster, 
     site.step(YEAR)
     site.until_evaluated()
     site.step(-YEAR)
+    site.post(site.row("other"))
+    site.step(5 * MINUTE)
     site.until_evaluated(site.row("muted", "failed"))
     assert site.news("muted") == []
 
@@ -247,7 +260,11 @@ def test_a_long_time_behind_changes_no_date_of_an_incident_or_monitor(start_clus
 
     def dates():
         monitors = site.cluster.call("GET", "/v1/monitors")["monitors"]
-        return [site.open_incidents()["failing"]["opened_at"], *(row["created_at"] for row in monitors)]
+        incidents = site.cluster.call("GET", "/v1/incidents?state=all")["incidents"]
+        return [
+            min(incidents, key=lambda row: row["id"])["opened_at"],
+            *(row["created_at"] for row in monitors),
+        ]
 
     before = dates()
     site.set_wrong(-YEAR, at_start=True)

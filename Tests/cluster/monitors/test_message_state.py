@@ -124,6 +124,18 @@ def test_an_upgrade_from_0_4_0_loses_no_message_and_repeats_none(start_cluster, 
     server.assert_healthy()
 
 
+def test_without_an_audience_the_heartbeat_stops_while_all_targets_fail(start_cluster, chat, tls):
+    chat.hooks["/pulse"] = Hook("heartbeat")
+    flags = ("--sink-ca", str(tls.authority), *ALLOW)
+    server = start_cluster(serve=True, flags=flags)
+    server.run("target", "create", "pulse", "--kind", "json", input=f"https://127.0.0.1:{chat.port}/pulse")
+    add_target(server, chat, "pager").script = [DOWN] * 100
+    create_monitor(server, "single", "json:pager")
+    server.restart(1, "--heartbeat", "pulse", "--heartbeat-every-s", "1")
+    change(server, "single", "Backup")
+    until(lambda: "messages to the administrators fail" in server.log(), 60, "the heartbeat stops", 0.2)
+
+
 class TestNobodyHears:
     def test_the_heartbeat_stops_while_all_recipients_fail(self, server, chat, tls):
         pulse = chat.hooks["/pulse"] = Hook("heartbeat")

@@ -309,6 +309,8 @@ extension ReplicatedLog {
         }
         body = completed(body, of: request, &turn)
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
+        // A compaction must directly follow its SEAL, and uses no reading of the clock.
+        if case .compact = command.change {} else { recordClock(&turn) }
         let index = propose(kind, records: 1, body: body + payload, &turn)
         openCommand = (index, command.change, changed)
         return index

@@ -25,7 +25,6 @@ extension ReplicatedLog {
         _ kind: EntryKind, records: Int = 0, body: [UInt8] = [], _ turn: inout Turn
     ) -> LogIndex {
         closeBatch(&turn)
-        if kind == .directory { recordClock(&turn) }
         let previous = catalogue.lastHeader
         return propose(
             Entry(
@@ -48,6 +47,7 @@ extension ReplicatedLog {
         DirectoryCommand(
             request: Identifier(high: 0, low: 0), author: TokenID(0), change: .directory(change)
         ).append(to: &body)
+        recordClock(&turn)
         return propose(.directory, body: body, &turn)
     }
 

@@ -19,7 +19,7 @@ package struct Heartbeat: Sendable {
         package var isEvaluating: Bool = false
         /// Whether this or another gateway has a monitor that it cannot evaluate.
         package var hasMonitorProblem: Bool = false
-        /// Whether messages fail to every recipient of Daybook's own problems.
+        /// Whether messages fail to every recipient of Daybook's own problems, or without any, of monitors.
         package var reachesNobody: Bool = false
         /// Whether the log's time is ahead, under rules that measure durations by it.
         package var isMisdated: Bool = false
@@ -83,7 +83,10 @@ package struct Heartbeat: Sendable {
 
     /// Computes `Health.reachesNobody`. A failure counts only while a message waits, whose retry can end it.
     package static func reachesNobody(_ directory: Directory) -> Bool {
-        let recipients = FindingAudience(directory).recipients
+        var recipients = FindingAudience(directory).recipients
+        if recipients.isEmpty {
+            recipients = directory.monitors.monitors.flatMap(\.definition.delivery.targets)
+        }
         return !recipients.isEmpty
             && recipients.allSatisfy { recipient in
                 let name = ChatTarget(recipient)?.name ?? TargetOutcome.name(ofMailTo: recipient)

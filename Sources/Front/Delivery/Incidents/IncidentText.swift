@@ -262,6 +262,8 @@ struct IncidentText: Sendable {
             ? start.advanced(byMicroseconds: Int(clamping: facts.limitMicroseconds))
             : incident.openedAt
         guard let period = context.unjudged?.outage(from: start, through: end),
+            // An outage that has yet to end was the jump of a wrong clock.
+            !period.until.isFarAhead(of: incident.openedAt),
             let from = time(period.from), let until = time(period.until)
         else { return "" }
         return

@@ -61,13 +61,18 @@ package struct MonitorScheduler: Sendable {
         defer { lease = current }
         deadline = nil
         let isWanted: Bool = !book.monitors.isEmpty
-        // After the clock was set back, all that the engine waits for lies in the future.
-        let isStale = engine?.isOutdated == true || outages.wasSetBack
+        // The engine's deadlines, and its choice of recent runs, may come from a wrong clock.
+        let isStale = engine?.isOutdated == true || outages.hasJumped
         if transition != .unchanged || !isWanted || isStale { dropEngine() }
         guard isWanted else { return }
         if let request = current.request(rules: .v4, at: moment) { leaseRequests.append(request) }
         guard current.isMine else { return }
         if engine == nil {
+            // The clock may be behind, and would hide the runs of these incidents. If it stays, the
+            // leader moves their times back within minutes.
+            let latest = HistoryWindow(now: moment.wall).plausibleStarts.upperBound
+            let isDoubtful = book.incidents.open.contains { $0.openedAt > latest }
+            if isDoubtful, environment.rules.recordsClock { return }
             engine = MonitorEngine(book, environment, logEnd: logEnd, now: moment.now)
         }
         engine?.update(environment)

@@ -14,8 +14,8 @@ struct OutageWatch: Sendable {
     private(set) var resumedAt: Timestamp = .absent
     /// When it began; nil if that was before this gateway started.
     private(set) var interruptedAt: Timestamp?
-    /// Whether the last call found the wall clock set back.
-    private(set) var wasSetBack: Bool = false
+    /// Whether the wall clock had jumped between the last two calls.
+    private(set) var hasJumped: Bool = false
     private var lastWall: Timestamp = .absent
     private var heardAt: Moment?
     /// Since when another gateway has held the lease.
@@ -24,7 +24,8 @@ struct OutageWatch: Sendable {
 
     /// Call it at least every few seconds. `takesEvents`: the cluster has a leader, and room on its disks.
     mutating func observe(takesEvents: Bool, isHeldByAnother: Bool, at moment: Moment) {
-        wasSetBack = lastWall.isFarAhead(of: moment.wall)
+        let wasSetBack = lastWall.isFarAhead(of: moment.wall)
+        hasJumped = wasSetBack || moment.wall.isFarAhead(of: lastWall)
         if wasSetBack, resumedAt != .absent {
             // The last outage stays as long ago as it was.
             resumedAt = resumedAt.advanced(

@@ -8,7 +8,7 @@ package import Times
 package struct MonitorEnvironment: Sendable {
     package let applications: [ApplicationRow]
     package let zones: TimeZones
-    let rules: LogRules
+    package let rules: LogRules
 
     package init(applications: [ApplicationRow], zones: TimeZones, rules: LogRules = .v4) {
         self.rules = rules
