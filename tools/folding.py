@@ -6,6 +6,7 @@ Texts are compared without regard to case (full case folding) and to how accents
 (docs/reference/versions.md); a test holds their digest.
 """
 
+import argparse
 import textwrap
 import unicodedata
 from collections.abc import Iterable
@@ -77,6 +78,7 @@ def lines(words: list[str]) -> str:
 
 
 def main() -> None:
+    argparse.ArgumentParser(description=__doc__).parse_args()
     scalars = [s for s in range(0x110000) if s not in SURROGATES and s not in SYLLABLES]
     SWIFT.write_text(
         FORM.format(

@@ -7,7 +7,7 @@
 Everything in the file is made again from signed bytes and compared, or listed as not proven. The verdict is
 that of `daybook verify`. Exit codes: 0 nothing is false; 1 the file is false or malformed, or does not meet
 a flag; 2 usage or a file that cannot be read.
-It needs Python 3.11 and the other verify_*.py files beside it, and shares no code with the server.
+It needs Python 3.10 and the other verify_*.py files beside it, and shares no code with the server.
 """
 
 import sys

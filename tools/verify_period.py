@@ -102,8 +102,9 @@ class Manifest:
             made_at, _, _ = map(_string, found.groups()[:3])
             as_time(made_at)
             pairs = [_string(literal) for literal in re.findall(STRING, found[4])]
-            # Of a repeated name the gateway reads the first value.
-            request = dict(reversed(list(zip(pairs[::2], pairs[1::2], strict=True))))
+            request = dict(zip(pairs[::2], pairs[1::2], strict=True))
+            if 2 * len(request) != len(pairs):
+                raise ValueError("a repeated parameter, which no gateway accepts")
             self.first, self.end = _sequence(request.get("from")), _sequence(request.get("until"))
         except ValueError:
             raise ProofError("manifest.json is damaged") from None

@@ -22,7 +22,7 @@ import sys
 import unicodedata
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta, timezone
 from typing import BinaryIO
 
 # Bytes of a proof and of a signed note, and signatures of one note. With more they are malformed.
@@ -281,7 +281,7 @@ def verify_proof(file: BinaryIO, log: Key, witnesses: list[Key]) -> list[str]:
         raise ProofError("its hashes do not lead from the event to the checkpoint")
     form, sequence, microseconds = struct.unpack_from("<BQq", entry)
     try:
-        recorded = datetime(1970, 1, 1, tzinfo=UTC) + timedelta(microseconds=microseconds)
+        recorded = datetime(1970, 1, 1, tzinfo=timezone.utc) + timedelta(microseconds=microseconds)
     except OverflowError:
         raise ProofError("its time of recording is no date") from None
     if (form, sequence) != (1, index):

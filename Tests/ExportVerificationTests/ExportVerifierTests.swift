@@ -73,8 +73,11 @@ struct ExportVerifierTests {
                 == "3 events proven from sequence 1 to 5; the beginning is not proven; "
                 + "the end is not proven")
         #expect(
-            result(log.export(first: 1, inner, request: #""from":"1","until":"6","from":"0""#))
+            result(log.export(first: 1, inner, request: #""from":"1","until":"6""#))
                 == "3 events, and none is missing from sequence 1 to 5")
+        #expect(
+            result(log.export(first: 1, inner, request: #""from":"1","until":"6","from":"0""#))
+                == "manifest.json is damaged")
         #expect(
             result(log.export(first: 6, [nil, nil], request: #""from":"6""#))
                 == "2 events, and none is missing from sequence 6 to 7")

@@ -58,6 +58,10 @@ def test_mypy():
     run_tool(".venv/bin/mypy")
 
 
+def test_the_verifiers_need_only_python_3_10():
+    run_tool(".venv/bin/mypy", "--python-version", "3.10", *map(str, Path(ROOT, "tools").glob("verify_*.py")))
+
+
 def test_the_console_needs_no_newer_browser_than_its_guide_names():
     found = [
         f"{file.name}:{number}: {advice}"

@@ -63,6 +63,7 @@ enum Invocation {
         }
     }
 
+    /// tools/simulate prints these lines from the source, so they hold no interpolation.
     static let text = """
         Runs whole clusters on simulated machines; a run is a function of its seed.
 
@@ -96,12 +97,12 @@ enum Invocation {
 
         --trace     prints everything that happens
         --jobs      threads, 2 when not given
-        --suite     \(Self.suites.joined(separator: ", ")): all when not given
+        --suite     one part, all when not given; `--suite list` names them
         --coverage  prints how often rare situations were reached; 1 when one was missed
         --json      prints the summary as one JSON object, and reports on standard error
         --releases  nodes of the release before are upgraded one by one
         --delivery  gateways deliver to sinks, in place of most faults of disks and members
-        --without   of: \(RunChanges.names.joined(separator: ", "))
+        --without   `--without list` names the parts
 
         simulate --hours 2 --from 100000 --json > a.json; simulate --merge a.json b.json
 

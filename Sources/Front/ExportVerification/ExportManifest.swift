@@ -8,14 +8,15 @@ package struct ExportManifest: Sendable {
     /// Bytes of the file; a longer one is refused. Its request comes from one URL.
     static let byteLimit: Int = 1_024 * 1_024
 
-    /// The values of the request by their names; of a repeated one the first, as for the gateway.
-    private var request: [String: String] = [:]
+    /// The values of the request by the bytes of their names.
+    private var request: [[UInt8]: String] = [:]
     /// The manifest's unparsed bytes after the request.
     private var counts: [UInt8] = []
     private(set) var from: UInt64?
     private(set) var until: UInt64?
 
-    /// nil unless it has the members that a gateway writes, in their order.
+    /// nil unless it has the members that a gateway writes, in their order. No gateway accepts a
+    /// repeated parameter.
     package init?(_ bytes: [UInt8]) {
         var scanner = ManifestScanner(rest: bytes[...])
         guard scanner.take("{\"made_at\":"), scanner.string().flatMap(RFC3339.timestamp) != nil,
@@ -24,9 +25,9 @@ package struct ExportManifest: Sendable {
         else { return nil }
         while !scanner.take("}") {
             guard request.isEmpty || scanner.take(","), let name = scanner.string(),
-                scanner.take(":"), let value = scanner.string()
+                scanner.take(":"), let value = scanner.string(),
+                request.updateValue(value, forKey: Array(name.utf8)) == nil
             else { return nil }
-            request[name] = request[name] ?? value
         }
         counts = Array(scanner.rest)
         from = value("from").flatMap(Self.sequence)
@@ -54,7 +55,7 @@ package struct ExportManifest: Sendable {
     }
 
     private func value(_ name: String) -> String? {
-        request[name].flatMap { $0.isEmpty ? nil : $0 }
+        request[Array(name.utf8)].flatMap { $0.isEmpty ? nil : $0 }
     }
 
     private static func sequence(_ text: String) -> UInt64? {
@@ -73,7 +74,7 @@ package struct ExportManifest: Sendable {
     }
 }
 
-/// Reads a manifest from left to right. `JSONDocument` would refuse a request that repeats a name.
+/// Reads a manifest from left to right.
 private struct ManifestScanner {
     var rest: ArraySlice<UInt8>
     var document: JSONDocument = .init()

@@ -220,6 +220,15 @@ def test_an_export_covers_nothing_of_its_leading_outside_lines(trial, truth):
         expect(trial, 1, "the period in manifest.json")
 
 
+def test_a_manifest_with_a_repeated_parameter_is_refused(trial, truth):
+    export = Export.read(truth.sample("period").archive)
+    request = export.manifest["request"]
+    for pairs in (request[1:-1], '"q":"a","\\u0071":"a"'):
+        export.manifest["request"] = f"{request[:-1]},{pairs}}}"
+        trial.path.write_bytes(pack(export.files()))
+        expect(trial, 1, "manifest.json is damaged")
+
+
 def honest_proof(truth, script):
     return Export.read(truth.sample("period").archive).proof if script == "verify_export" else truth.proofs[0]
 

@@ -131,8 +131,7 @@ class Oracle:
             reading.unproven.add("origin")
         # A request that names no period claims none.
         with contextlib.suppress(*MALFORMED):
-            # The verifiers read the first value of a repeated parameter.
-            request = json.loads(manifest["request"], object_pairs_hook=lambda pairs: dict(reversed(pairs)))
+            request = json.loads(manifest["request"])
             claimed = self.live_events(request, signed_size(note))
             reading.lacks_events = not claimed <= reading.shown
             reading.unproven |= {
