@@ -13,6 +13,8 @@ struct PeerReader: AnswerReader {
     private var partsLeft = 0
     /// The id of the last entry of a full page of Redis.
     private var lastID: String?
+    /// The NATS consumer of this replay. Those of earlier replays go on delivering new posts.
+    private var consumer: Substring?
 
     var nextPage: RequestTemplate? { lastID.map { Wire.redisPage(from: "(\($0)") } }
 
@@ -24,7 +26,7 @@ struct PeerReader: AnswerReader {
     mutating func begin(partCount: Int) {
         partsLeft = partCount
         eventCount = 0
-        lastID = nil
+        (lastID, consumer) = (nil, nil)
     }
 
     mutating func consume(_ bytes: [UInt8]) throws(ResponseDefect) -> Bool {
@@ -82,9 +84,7 @@ struct PeerReader: AnswerReader {
             guard bytes.count >= begin + count + 2 else { return false }
             // The second subscription has what a replay delivers.
             if words[2] == "2" {
-                eventCount += 1
-                // The subject for an acknowledgement ends with the number of messages to come.
-                if words[3].hasSuffix(".0") { partsLeft = 0 }
+                countDelivery(acknowledgedAt: words[3])
             } else {
                 let text = String(decoding: bytes[begin..<(begin + count)], as: UTF8.self)
                 guard !text.contains("\"error\"") else {
@@ -103,6 +103,17 @@ struct PeerReader: AnswerReader {
         }
         offset += line.utf8.count + 2
         return true
+    }
+
+    /// The subject ends with the consumer, the number of deliveries, the message's numbers in the stream
+    /// and for the consumer, a time, and the number of messages to come.
+    private mutating func countDelivery(acknowledgedAt subject: Substring) {
+        let fields = Array(subject.split(separator: ".").suffix(6))
+        guard fields.count == 6 else { return }
+        if fields[3] == "1" { consumer = fields[0] }
+        guard fields[0] == consumer else { return }
+        eventCount += 1
+        if fields[5] == "0" { partsLeft = 0 }
     }
 
     /// A message of PostgreSQL: a type, a length that counts itself, and the rest.

@@ -2,6 +2,9 @@ import Linux
 
 /// Reads the whole log again and again over one connection; the first time is the warm-up.
 struct Replay: ~Copyable {
+    /// Differs from the numbers of the clients that post beside it, with which NATS would share its messages.
+    private static let connectionNumber: Int = 1_000_000
+
     private let socket: StreamSocket
     private let poller: Poller
     private let request: RequestTemplate
@@ -21,11 +24,11 @@ struct Replay: ~Copyable {
         try poller.modify(socket.descriptor, token: 0, interest: .read)
         // Read in large pieces from the start.
         input.reserveCapacity(1_048_576)
-        request = options.request(0)
+        request = options.request(Self.connectionNumber)
         reader = options.reader
         self.poller = poller
         self.socket = socket
-        greeting = options.wire.greeting(of: 0)
+        greeting = options.wire.greeting(of: Self.connectionNumber)
     }
 
     /// Opens the window after one whole pass and closes it after the pass in which it ends, so
