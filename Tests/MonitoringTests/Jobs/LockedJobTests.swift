@@ -33,6 +33,20 @@ struct LockedJobTests {
         #expect(bench.incidents == ["hung recovered"])
     }
 
+    @Test func `a run that is found alive past its limit waits for no outage`() {
+        var bench = MonitorBench()
+        bench.log.writer = "daybook run"
+        bench.create { $0.maxDurationSeconds = 600 }
+        bench.post("stuck", lasting: nil)
+        bench.wait(590)
+        bench.resumedAt = bench.wall
+        bench.wait(61)
+        #expect(bench.incidents.isEmpty)
+        bench.post("skipped", notes: LockedJob.note(earlierStart: 0))
+        bench.wait(61)
+        #expect(bench.incidents == ["hung"])
+    }
+
     @Test(arguments: [#""soon""#, "7", #""9999-12-31T23:59:59Z""#, "null"])
     func `a note without an earlier time names no run`(value: String) {
         var bench = MonitorBench()

@@ -24,9 +24,7 @@ def join_again(site):
 
 def balancer_step(words):
     """A block of the balancer's guide, with the files and units of `daybook setup`."""
-    return re.sub(r"/var/lib/daybook(/tls)?", "setup", guide(words, "load-balancer")).replace(
-        "serve", "gateway"
-    )
+    return re.sub(r"/var/lib/daybook(/tls)?", "setup", guide(words, "load-balancer")).replace("serve", "gateway")
 
 
 class TestThreeHosts:
@@ -60,9 +58,7 @@ class TestThreeHosts:
                 site.systems[host].install(packages.deb)
                 after = site.run(PROCESSES, host).split()
                 assert not {"0", *before} & set(after), f"processes of {host}: {before}, then {after}"
-                site.until_done(
-                    f"daybook doctor --can-stop {(HOSTS.index(host) + 1) % 3 + 1} {ADMINISTRATOR}"
-                )
+                site.until_done(f"daybook doctor --can-stop {(HOSTS.index(host) + 1) % 3 + 1} {ADMINISTRATOR}")
                 load.until_more(50)
             site.systems[DESK].install(packages.deb)
             site.until_done(f"daybook upgrade finish {ADMINISTRATOR}")

@@ -103,10 +103,13 @@ struct IncidentRules {
                 cause.limitMicroseconds = open.limit
                 let recordedAt: Timestamp = open.run.recordedAt
                 let pause: Int = min(Int(clamping: open.limit), Self.followUp)
+                // An outage may hide the end of a run, unless a later run found it alive too long.
+                let mayHaveEnded =
+                    recordedAt < moment.time.resumedAt && open.run.aliveAt < open.deadline
                 let opensAt: Timestamp = max(
                     open.deadline, recordedAt.advanced(byMicroseconds: pause),
                     moment.endOfImport(open.run),
-                    recordedAt < moment.time.resumedAt ? moment.endOfOutage : .absent)
+                    mayHaveEnded ? moment.endOfOutage : .absent)
                 return Opening(
                     problem: .hung, cause: cause, host: open.run.host, beginsAt: open.deadline,
                     opensAt: opensAt)
