@@ -36,6 +36,12 @@ package struct LaterEvents<Source: Disk> {
         let sequence: Sequence
     }
 
+    /// The missing revisions of one segment, as places in its bytes.
+    private struct PendingRecords {
+        var bytes: [UInt8] = []
+        var places: ArraySlice<(moment: Moment, range: Range<Int>)> = []
+    }
+
     /// More revisions are compared in several passes, up to `passLimit`.
     private static var entriesPerPass: UInt64 { 500_000 }
     private static var passLimit: UInt64 { 8 }
@@ -229,18 +235,23 @@ package struct LaterEvents<Source: Disk> {
     /// Calls `body` with each missing revision as JSON, in the order in which they were first recorded.
     package func forEachMissing(_ body: ([UInt8]) throws -> Void) throws {
         var files = history.stores.map { $0.log.segments(from: $0.fork.sequence)[...] }
-        var rows = history.stores.map { _ in ArraySlice<(moment: Moment, json: [UInt8])>() }
+        var pending = history.stores.map { _ in PendingRecords() }
         while true {
             for store in history.oldIndices where !missing[store].bits.isEmpty {
-                while rows[store].isEmpty, let file = files[store].popFirst() {
-                    rows[store] = try missingRows(in: file, of: store)[...]
+                while pending[store].places.isEmpty, let file = files[store].popFirst() {
+                    pending[store] = PendingRecords()
+                    pending[store] = try missingRecords(in: file, of: store)
                 }
             }
-            let heads = rows.enumerated().compactMap { store, queue in
-                queue.first.map { (moment: $0.moment, store: store) }
+            let heads = pending.enumerated().compactMap { store, records in
+                records.places.first.map { (moment: $0.moment, store: store) }
             }
             guard let next = heads.min(by: { $0.moment < $1.moment }) else { return }
-            try body(rows[next.store].removeFirst().json)
+            let range = pending[next.store].places.removeFirst().range
+            let bytes = pending[next.store].bytes
+            let record = try RecordView(
+                decoding: bytes.span, at: range.lowerBound, end: range.upperBound)
+            try body(Self.row(record, in: bytes))
         }
     }
 
@@ -252,19 +263,18 @@ package struct LaterEvents<Source: Disk> {
         }
     }
 
-    private func missingRows(in file: SegmentFile, of index: Int) throws
-        -> [(moment: Moment, json: [UInt8])]
-    {
+    private func missingRecords(in file: SegmentFile, of index: Int) throws -> PendingRecords {
         let (store, bits) = (history.stores[index], missing[index].bits)
-        var rows: [(moment: Moment, json: [UInt8])] = []
+        var records = PendingRecords()
         try store.log.forEachEvent(in: file) { stored, sequence, time, bytes in
             guard sequence >= store.fork.sequence, case .record(let record) = stored,
                 case let offset = Int(sequence.value - store.fork.sequence.value),
                 offset / 64 < bits.count, bits[offset / 64] >> UInt64(offset % 64) & 1 == 1
             else { return }
-            rows.append((store.moment(of: sequence, at: time), Self.row(record, in: bytes)))
+            records.bytes = bytes
+            records.places.append((store.moment(of: sequence, at: time), record.range))
         }
-        return rows
+        return records
     }
 
     private func ids(at positions: Set<Position>) throws -> [String] {
