@@ -15,7 +15,7 @@ struct PeerAdvice {
 
     /// `isAtStart`: a start meets the damage by itself. Elsewhere the scrubber has to find it.
     func fetch(isAtStart: Bool) -> (meaning: String, command: String) {
-        let meaning = "If a running peer has an intact copy, the node fetches the damaged part"
+        let meaning = "If it is intact elsewhere, the node fetches the damaged part from its peers"
         let command =
             directory.memberRoot.map { "daybook serve --data \(ShellWord.quoted($0))" }
             ?? "daybook node --data \(path)"

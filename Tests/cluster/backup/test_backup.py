@@ -346,10 +346,9 @@ class TestBackupAndRestore:
             assert "backup" not in os.listdir(target)
             data = disk / "restored"
             said = daybook("restore", directory, "--data", data, code=4).stderr
-            assert "No space left" in said and "remove it" in said, said
-            assert "identity" not in os.listdir(data)
+            assert "No space left" in said and "Nothing was changed" in said, said
+            assert not data.exists()
             os.unlink(disk / "filler")
-            shutil.rmtree(data)
 
     def test_a_killed_backup_leaves_the_one_before(self, cluster, scratch, directory):
         """A backup that is killed leaves the one before, and the next run goes on."""

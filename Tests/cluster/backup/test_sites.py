@@ -148,7 +148,7 @@ class TestLossOfTheMainSite:
         site.run(f"daybook erase first-7 --reason request {client('db2')}")
         done = site.attempt(f"daybook status {client('db1', 'new-setup', 'token')}")
         assert done.returncode != 0 and "certificate" in done.stdout, done.stdout
-        site.run(step(site, "for host in db1"))
+        site.run(step(site, "disable --now"))
         assert not status(site)
 
     def test_what_only_the_old_site_has_is_recovered_once(self, site):

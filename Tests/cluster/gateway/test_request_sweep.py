@@ -133,6 +133,8 @@ class Sweep:
             wanted.append("lease")
         elif operation.path.endswith(("/erase", "/erasures")):
             values["unique_id"] = "0-7"
+        elif operation.path in ("/v1/cluster/recoveries", "/v1/erasures/marks"):
+            values |= {"from": 0, "until": 1, "recorded_until": "2026-11-02T06:00:00.000000Z", "marks": ["ab" * 32]}
         elif operation.path == "/v1/case-holds":
             # It must not keep other requests from erasing.
             values["script_name"] = "held"

@@ -234,7 +234,7 @@ def test_the_commands_for_backup(terminal, server):
 def test_the_commands_for_retention(terminal, server):
     terminal.run(guide("365 --dry-run", "compaction"), "the data would")
     terminal.run(guide("365 --wait", "compaction"), "(all events remain)")
-    terminal.run(guide("the last compaction", "compaction"), "completed")
+    terminal.run(guide("compaction list", "compaction"), "completed")
     terminal.run(guide("365 --dry-run", "runbooks"))
     terminal.run(guide("hold add nightly", "retention"), "case 4711")
     terminal.run(guide("erase nightly-import-17", "erasure") + guide("erase --search", "erasure"))
@@ -270,7 +270,7 @@ def test_the_commands_for_sinks(terminal, server):
         terminal.run(replaced(guide("create siem", "sinks"), {"https://splunk.example.com:8088": address}))
         server.append([event("new", application="planox2")])
         receivers.wait_for(receiver, ["new"], 60, "the receiver")
-        rewind = {"https://splunk.example.com:8089": f"{address}/services/collector/event", "1200": "0"}
+        rewind = {"https://splunk.example.com:8089": f"{address}/services/collector/event", "2026-03-01": "0"}
         terminal.run(replaced(guide("resume siem", "sinks"), rewind))
         receivers.wait_for(receiver, EVENTS, 60, "the receiver")
 
