@@ -5,6 +5,7 @@ import math
 import random
 import uuid
 from datetime import UTC, datetime
+from email.utils import parsedate_to_datetime
 
 import pytest
 from support.amounts import Run, sample_begin
@@ -51,7 +52,14 @@ class Site:
         self.watch("control")
 
     def step(self, seconds):
+        """A gateway goes by the nodes' time, which it learns a moment later."""
         self.cluster.advance(seconds / DAY)
+
+        def has_followed():
+            date = parsedate_to_datetime(self.cluster.ask("GET", "/health").header("Date"))
+            return abs(date.timestamp() - self.cluster.clock.now()) < 10
+
+        until(has_followed, TIMEOUT, "the gateway's time follows")
 
     def watch(self, name, *flags):
         scope = ("--query", f"script:{name}", "--per", "host", "--notify", "json:ops")
