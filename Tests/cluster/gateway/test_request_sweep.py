@@ -22,6 +22,10 @@ READS = [
     *("GET /v1/events", "GET /v1/events/{unique_id}", "GET /v1/volume"),
 ]
 SESSION_ROUTES = ("/api/v1/users/client_register", "/api/v1/users/change_password", "/api/v1/sessions/read")
+RECOVERY_VALUES = {
+    "/v1/cluster/recoveries": {"from": 0, "until": 1, "recorded_until": "2026-11-02T06:00:00.000000Z"},
+    "/v1/erasures/marks": {"marks": ["ab" * 32], "until": 1},
+}
 CREATIONS = ("/create", "/v1/sinks", "/v1/subscriptions", "/v1/case-holds", "/v1/monitors", "/v1/targets")
 LOGIN = {"email": "ada@example.com", "password": "a good password", "application": "planox2"}
 # The statuses from 500 that the reference documents for a well-formed request, by their text.
@@ -108,7 +112,7 @@ class Sweep:
             "policy": "expire:36500",
             "every_seconds": 86_400,
             "problem": "failing",
-            "until": TIMES[4],
+            **RECOVERY_VALUES.get(operation.path, {"until": TIMES[4]}),
             "code": "a code",
             "verifier": "v" * 43,
             "ping": f"{self.ping_key}/job/start",
@@ -133,8 +137,6 @@ class Sweep:
             wanted.append("lease")
         elif operation.path.endswith(("/erase", "/erasures")):
             values["unique_id"] = "0-7"
-        elif operation.path in ("/v1/cluster/recoveries", "/v1/erasures/marks"):
-            values |= {"from": 0, "until": 1, "recorded_until": "2026-11-02T06:00:00.000000Z", "marks": ["ab" * 32]}
         elif operation.path == "/v1/case-holds":
             # It must not keep other requests from erasing.
             values["script_name"] = "held"
