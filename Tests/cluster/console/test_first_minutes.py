@@ -113,7 +113,10 @@ class TestDemo:
         until(are_equal, 60, "the picture has the command's segments", 0.5)
 
     def test_a_post_and_a_replay_from_its_page(self, run, demo, browsing):
-        posted = json.loads(run(guide("audit_events_fmp/create", "README.md"), "action-successful"))["data"]
+        response = json.loads(run(guide("audit_events_fmp/create", "README.md"), "action-successful"))
+        shown = json.loads(guide("action-successful", "README.md"))
+        posted = response["data"]
+        assert (list(shown), list(shown["data"]), shown["message"]) == (list(response), list(posted), response["message"])
         with browsing.page(demo.token) as page:
             page.goto(f"{demo.url}/console/#/event/import-17")
             expect(page.locator("#sequence")).to_have_text(str(posted["sequence"]))
