@@ -102,9 +102,12 @@ class Manifest:
             made_at, _, _ = map(_string, found.groups()[:3])
             as_time(made_at)
             pairs = [_string(literal) for literal in re.findall(STRING, found[4])]
-            request = dict(zip(pairs[::2], pairs[1::2], strict=True))
-            if 2 * len(request) != len(pairs):
-                raise ValueError("a repeated parameter, which no gateway accepts")
+            request: dict[str, str] = {}
+            for name, value in zip(pairs[::2], pairs[1::2], strict=True):
+                # Releases up to 0.6.0 wrote an empty query_time, and then their own.
+                if name in request and (name, request[name]) != ("query_time", ""):
+                    raise ValueError("a repeated parameter, which no gateway accepts")
+                request[name] = value
             self.first, self.end = _sequence(request.get("from")), _sequence(request.get("until"))
         except ValueError:
             raise ProofError("manifest.json is damaged") from None

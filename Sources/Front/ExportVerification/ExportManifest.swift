@@ -25,9 +25,11 @@ package struct ExportManifest: Sendable {
         else { return nil }
         while !scanner.take("}") {
             guard request.isEmpty || scanner.take(","), let name = scanner.string(),
-                scanner.take(":"), let value = scanner.string(),
-                request.updateValue(value, forKey: Array(name.utf8)) == nil
+                scanner.take(":"), let value = scanner.string()
             else { return nil }
+            let earlier = request.updateValue(value, forKey: Array(name.utf8))
+            // Releases up to 0.6.0 wrote an empty `query_time`, and then their own.
+            guard earlier == nil || (name, earlier) == ("query_time", "") else { return nil }
         }
         counts = Array(scanner.rest)
         from = value("from").flatMap(Self.sequence)

@@ -229,6 +229,14 @@ def test_a_manifest_with_a_repeated_parameter_is_refused(trial, truth):
         expect(trial, 1, "manifest.json is damaged")
 
 
+def test_the_two_query_times_of_earlier_releases_are_accepted(trial, truth):
+    export = Export.read(truth.sample("period").archive)
+    times = '"query_time":"","query_time":"2026-11-02T06:00:00.000000Z"'
+    export.manifest["request"] = f"{export.manifest['request'][:-1]},{times}}}"
+    trial.path.write_bytes(pack(export.files()))
+    expect(trial, 0, "events proven")
+
+
 def honest_proof(truth, script):
     return Export.read(truth.sample("period").archive).proof if script == "verify_export" else truth.proofs[0]
 

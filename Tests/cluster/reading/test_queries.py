@@ -225,6 +225,9 @@ class TestQueries:
         for verdict in both_verdicts(path, key):
             assert "left out without proof" in verdict.stdout
         both_verdicts(path, key, "--strict", code=1)
+        empty_time = {"format": "tar", "q": query, "until": end, "query_time": ""}
+        with tarfile.open(fileobj=io.BytesIO(reader.get("/v1/export", empty_time).body)) as archive:
+            assert archive.extractfile("manifest.json").read().count(b'"query_time"') == 1
         refused = reader.get("/v1/export", {"format": "tar", "complete": "true", "q": "order"}, status=400)
         assert [error["attr"] for error in refused.json["errors"]] == ["q"]
 

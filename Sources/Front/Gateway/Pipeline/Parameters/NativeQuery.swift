@@ -60,15 +60,15 @@ struct NativeQuery {
         var json: [UInt8] = []
         var object = JSONObjectWriter(to: &json)
         let known: [String] = route.query.filter { $0.place == .query }.map { "\($0.name)" }
+        let addedTime = queryTime.flatMap { text("query_time") == nil ? $0 : nil }
         for parameter in query.parameters {
             let name = String(decoding: query.text[parameter.name], as: UTF8.self)
-            guard name != left, known.contains(name) else { continue }
+            guard name != left, known.contains(name), name != "query_time" || addedTime == nil
+            else { continue }
             object.name(name, to: &json)
             JSONWriter.append(query.text.span, in: parameter.value, to: &json)
         }
-        if let queryTime, text("query_time") == nil {
-            object.member("query_time", RFC3339.text(queryTime), to: &json)
-        }
+        if let addedTime { object.member("query_time", RFC3339.text(addedTime), to: &json) }
         object.close(to: &json)
         return TokenRedaction.redact(json)
     }
