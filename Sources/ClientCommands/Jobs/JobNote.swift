@@ -3,15 +3,22 @@ import JSON
 import Linux
 import Records
 
+/// Whether an earlier run of a job was still running when this one began.
+enum EarlierRun: Sendable {
+    case notRunning
+    case running(startTime: String)
+    /// The spool could not be read, or not in time.
+    case unknown
+}
+
 /// The one note of a run's last event. A success avoids the word "error", which alert rules look for.
 enum JobNote {
     static let discardedMessage: String = "some of the job's output could not be passed on"
 
     /// `isDiscarded`: output was not passed on. Without copying, the job's own write would have failed.
-    /// `earlierStart`: the result of `SpooledRun.earlierRunStart`.
     static func ended(
         _ ending: JobEnding, output: StreamTail, error: StreamTail, isDiscarded: Bool = false,
-        goodCodes: [Int32] = [], earlierStart: String? = nil
+        goodCodes: [Int32] = [], earlierRun: EarlierRun = .notRunning
     ) -> [UInt8] {
         let isGood: Bool =
             if case .exited(let code) = ending { goodCodes.contains(code) } else { false }
@@ -23,7 +30,11 @@ enum JobNote {
         object.member("exit_code", Int64(ending.exitCode), to: &note)
         if let signal = ending.signalName { object.member("signal", signal, to: &note) }
         if let message { object.member("message", message, to: &note) }
-        if let earlierStart { object.member("earlier_run_start", earlierStart, to: &note) }
+        switch earlierRun {
+        case .notRunning: break
+        case .running(let startTime): object.member("earlier_run_start", startTime, to: &note)
+        case .unknown: object.member("earlier_run_unknown", true, to: &note)
+        }
         let kept: (text: String, isTruncated: Bool) = text(
             output: redact(output), error: redact(error))
         if !kept.text.isEmpty { object.member("output", kept.text, to: &note) }

@@ -21,7 +21,7 @@ final class JobRecorder {
     private let stopwatch: Stopwatch
     private let spooled: BackgroundTask<SpooledRun>
     private let housekeeping: BackgroundTask<Bool>
-    private let earlierStart: BackgroundTask<String?>
+    private let earlierRun: BackgroundTask<EarlierRun>
     private let sender: RunSender
 
     /// Returns when the job may start.
@@ -54,9 +54,7 @@ final class JobRecorder {
             spooled.result().enforceLimit(options.spoolLimit + 1)
             return true
         }
-        earlierStart = try BackgroundTask(name: "spool-search") {
-            spooled.result().earlierRunStart()
-        }
+        earlierRun = try BackgroundTask(name: "spool-search") { spooled.result().earlierRun() }
         let sender = try RunSender(connection: connection, spooled: spooled)
         self.sender = sender
         _ = try Thread.start(name: "send-start") { sender.sendStart(run) }
@@ -74,8 +72,8 @@ final class JobRecorder {
             note: JobNote.ended(
                 ending, output: tails.output, error: tails.error,
                 isDiscarded: job.wasOutputDiscarded, goodCodes: options.goodExitCodes,
-                earlierStart: earlierStart.result(withinMilliseconds: Self.searchMilliseconds)
-                    ?? nil))
+                earlierRun: earlierRun.result(withinMilliseconds: Self.searchMilliseconds)
+                    ?? .unknown))
         let storing: BackgroundTask<SpooledRun> = try BackgroundTask(name: "spool") {
             [spooled, ended] in
             let own: SpooledRun = spooled.result()

@@ -38,19 +38,19 @@ final class SpooledRun: Sendable {
         return SmallFile.exists(spool.path) && !SmallFile.exists(spool.path(of: name))
     }
 
-    /// The start time of the oldest earlier run of this job that is still running, if the spool has one.
-    func earlierRunStart() -> String? {
-        guard let spool, let names = try? spool.list() else { return nil }
+    /// Looks in the spool for the oldest earlier run of this job that is still running.
+    func earlierRun() -> EarlierRun {
+        guard let spool, let names = try? spool.list() else { return .unknown }
         for other in names where other < name && other.hasSuffix(Spool.Suffix.run) {
             guard let entry = try? spool.open(other), !entry.isComplete else { continue }
             let (run, own) = (entry.record.run, start.run)
             if (run.script, run.file, run.host) == (own.script, own.file, own.host),
                 entry.record.destination.application == start.destination.application
             {
-                return run.startTime
+                return .running(startTime: run.startTime)
             }
         }
-        return nil
+        return .notRunning
     }
 
     func store(_ run: JobRun) {

@@ -157,11 +157,11 @@ private struct LockedJob {
     }
 
     private mutating func disturb() {
-        switch dice.number(0...(skipCount > 4 ? 30 : 4)) {
+        switch dice.number(0...(skipCount > 4 ? 30 : 5)) {
         case 0: bench.engine = nil
         case 1: (bench.engine, bench.resumedAt) = (nil, bench.wall)
         case 2: bench.log.append(action: RemovalRecord.action, at: bench.wall)
-        case 3 where otherRuns == 0:
+        case 3 where otherRuns <= 1:
             bench.log.remove("hung", action: RemovalRecord.action, at: bench.wall)
             isStored = false
         case 4:
@@ -169,6 +169,10 @@ private struct LockedJob {
             let start = max(bench.seconds - period / 2 + lead, hungAt + 1)
             let notes = Self.note(earlierStart: hungAt, isFailed: skipsFail)
             if otherRuns == 0 { bench.post("late \(bench.seconds)", start: start, notes: notes) }
+        case 5 where otherRuns == 0:
+            // A skipped run that could not search its spool.
+            let notes = #"[{"outcome":"ok","earlier_run_unknown":true}]"#
+            bench.post("blind \(bench.seconds)", start: bench.seconds + lead, notes: notes)
         default: return
         }
         bench.wait(20)

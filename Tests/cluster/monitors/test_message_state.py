@@ -133,7 +133,7 @@ def test_without_an_audience_the_heartbeat_stops_while_all_targets_fail(start_cl
     create_monitor(server, "single", "json:pager")
     server.restart(1, "--heartbeat", "pulse", "--heartbeat-every-s", "1")
     change(server, "single", "Backup")
-    until(lambda: "messages to the administrators fail" in server.log(), 60, "the heartbeat stops", 0.2)
+    until(lambda: "messages fail to reach any recipient" in server.log(), 60, "the heartbeat stops", 0.2)
 
 
 class TestNobodyHears:
@@ -148,7 +148,7 @@ class TestNobodyHears:
         until(lambda: pulse.requests, 60, "the heartbeat begins", 0.2)
         phone.script = [DOWN] * 100
         change(server, "all", "Backup")
-        until(lambda: "messages to the administrators fail" in server.log(), 60, "the heartbeat stops", 0.2)
+        until(lambda: "messages fail to reach any recipient" in server.log(), 60, "the heartbeat stops", 0.2)
         count = len(pulse.requests)
         phone.script = []
         until(lambda: len(pulse.requests) > count, 150, "the heartbeat resumes", 0.2)

@@ -126,6 +126,11 @@ def test_a_run_names_the_oldest_run_of_its_job_that_is_alive(site):
     assert named("sync") is None
 
 
+def test_a_run_without_a_spool_says_that_it_knows_of_no_earlier_run(site):
+    site.run("sync", ["true"], "--spool", site.token_file / "spool")
+    assert site.revisions()[-1]["notes"][0]["earlier_run_unknown"] is True
+
+
 def test_nothing_that_hangs_holds_job_or_wrapper(site):
     """A silent gateway, and a resolver, disk or token file that hangs, hold neither job nor wrapper."""
     short = {"DAYBOOK_RUN_WAIT": ""}

@@ -74,7 +74,7 @@ package struct Heartbeat: Sendable {
         guard !health.areDisksFull else { return "the disks are full" }
         guard !health.hasMonitorProblem else { return "a monitor is not evaluated" }
         guard !health.isMisdated else { return "the log's time is ahead of the clocks" }
-        guard !health.reachesNobody else { return "messages to the administrators fail" }
+        guard !health.reachesNobody else { return "messages fail to reach any recipient" }
         let lease: LeaseRecord = monitors.leaseRecord
         let isHeldElsewhere: Bool = lease.until != .absent && lease.holder != gateway
         return monitors.monitors.isEmpty || isHeldElsewhere || health.isEvaluating

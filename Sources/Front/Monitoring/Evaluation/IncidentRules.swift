@@ -285,15 +285,17 @@ struct IncidentRules {
         return hanging.allSatisfy { criteria.isDismissed(.hung, $0.run) } ? .dismissed : .stays
     }
 
-    /// The job's last result, if it says that a run still hangs which has expired or left the history.
+    /// A host's last result, if it says that a run still hangs which has expired or left the history.
     private func witness(ofForgottenRun cause: IncidentCause) -> TrackedRun? {
         let limit = Int(clamping: cause.limitMicroseconds)
         let hasEnded = change.map { $0.run.start.microseconds(until: $0.run.knownAt) >= limit }
         guard hasEnded != true, moment.plan.watchesOpenRuns,
-            !job.runs.open.contains(where: { $0.sequence == cause.run }),
-            let last = job.runs.results.last(where: \.isWitness), last.overlap ?? -1 >= limit
+            !job.runs.open.contains(where: { $0.sequence == cause.run })
         else { return nil }
-        return last
+        var hosts: Set<UInt64> = []
+        return job.runs.results.last {
+            $0.isWitness && hosts.insert($0.host).inserted && $0.overlap ?? -1 >= limit
+        }
     }
 
     private func reviewSlower(_ cause: IncidentCause) -> Verdict {

@@ -320,8 +320,7 @@ package struct MonitorEngine: Sendable {
             state.quietThrough = max(row.checkedThrough, isReplaced ? follower.logged : .absent)
             let isUnseen = environment.rules.recordsClock && row.coverage == nil
             state.isNew = !isReplaced && (isUnseen || row.checkedThrough <= row.changedAt)
-            state.watch.createdAt = min(row.createdAt, row.changedAt)
-            state.watch.scheduledAt = book.unjudged.scheduledAt(of: row)
+            state.watch.follow(row, book)
             state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
             // A hanging run may have been removed. Only the runs up to here show a successor that it is alive.
             if isReplaced, incidents[state.id]?.contains(where: { $0.0.problem == .hung }) == true {

@@ -59,7 +59,7 @@ package struct MonitorRehearsal: Sendable {
     private let environment: MonitorEnvironment
     private let now: Timestamp
     private let start: Timestamp
-    private let createdAt: Timestamp
+    private let stored: MonitorRow?
     /// The days that it replays.
     package let days: Int
     /// The past is replayed without dismissals. Only the coverage follows `currentBook`.
@@ -94,7 +94,7 @@ package struct MonitorRehearsal: Sendable {
         self.now = now
         (currentBook, days) = (book, stored == nil ? Self.standardDays : 0)
         start = now.daysBefore(days)
-        createdAt = stored?.createdAt ?? start
+        self.stored = stored
         loader = MonitorLoader(
             plan, query: plan.query, days: days + plan.historyDays, before: nil, now: now)
     }
@@ -161,7 +161,10 @@ package struct MonitorRehearsal: Sendable {
 
     private mutating func nextPart(work: inout Int) -> Part? {
         guard let histories = parts.popLast() else { return nil }
-        var state = MonitorState(id: 1, plan, changedAt: createdAt, next: .zero)
+        // No stored monitor has the greatest id, so a new rule gets nobody's mutes.
+        var state = MonitorState(
+            id: stored?.id ?? .max, plan, changedAt: stored?.changedAt ?? start, next: .zero)
+        if let stored { state.watch.follow(stored, currentBook) }
         state.isNew = true
         var (hosts, steps): ([Host], [Step]) = ([], [])
         // With too many runs it ends early. Leaving some out instead would look like misses.

@@ -222,11 +222,12 @@ package struct HistoryReader: Sendable {
         if lookup.isOver { finish() }
     }
 
-    /// The runs whose notes tell whether a host's open runs are alive.
+    /// The runs whose notes tell whether a host's open runs are alive. There are several successes,
+    /// because the last ones may not know.
     private static func lastResults(among runs: [CountedRun]) -> [Sequence] {
         guard runs.contains(where: \.isOpen) else { return [] }
-        return [runs.last(where: \.hasSucceeded), runs.last(where: \.hasStopped)]
-            .compactMap { $0?.sequence }
+        let successes = runs.reversed().lazy.filter(\.hasSucceeded).prefix(4)
+        return (successes + [runs.last(where: \.hasStopped)].compactMap { $0 }).map(\.sequence)
     }
 
     private mutating func takeRecords(_ slice: Slice) {

@@ -9,6 +9,8 @@ package struct RunNotes {
     static let excerptBytes: Int = 1_000
     /// The member with which a run announces the next one.
     static let nextDueName: String = "next_due"
+    /// The `overlap` of a run that could not look for earlier ones.
+    static let unknownOverlap: Int = -1
 
     /// Names of members, in lower case and without underscores.
     private static let errorNames: [String] = [
@@ -81,8 +83,16 @@ package struct RunNotes {
         guard let notes = record.notes, EndingWriter.hasWritten(record, in: bytes) else {
             return nil
         }
-        return RunNotes(bytes.copy(notes)).lastTime("earlier_run_start", after: .absent)
+        let parsed = RunNotes(bytes.copy(notes))
+        if parsed.hasMember("earlier_run_unknown") { return unknownOverlap }
+        return parsed.lastTime("earlier_run_start", after: .absent)
             .map { max($0.microseconds(until: record.startedAt), 0) }
+    }
+
+    private func hasMember(_ name: StaticString) -> Bool {
+        notes.contains {
+            document.kind($0) == .object && document.member(name, of: $0, in: bytes.span) != nil
+        }
     }
 
     private func lastTime(_ name: StaticString, after start: Timestamp) -> Timestamp? {

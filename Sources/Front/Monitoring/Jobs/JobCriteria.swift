@@ -18,6 +18,12 @@ struct WatchTimes: Sendable {
     var changedAt: Timestamp = .absent
     var scheduledAt: Timestamp = .absent
 
+    /// Takes the times of a stored monitor, apart from `changedAt`.
+    mutating func follow(_ row: MonitorRow, _ book: MonitorBook) {
+        createdAt = min(row.createdAt, row.changedAt)
+        scheduledAt = book.unjudged.scheduledAt(of: row)
+    }
+
     /// Whether a problem of this run belongs to the history that the monitor found, and never watched.
     func isHistory(_ run: TrackedRun, brokenAt time: Timestamp) -> Bool {
         (run.recordedAt < createdAt || run.suppressedAt != nil)

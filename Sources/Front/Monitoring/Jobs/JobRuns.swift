@@ -53,8 +53,8 @@ struct TrackedRun: Equatable, Sendable {
     var isBackdated: Bool { knownAt.microseconds(until: recordedAt) > MonitorPeriod.recent }
 
     /// Whether its result says which earlier runs of its host are alive. A success that names none says
-    /// that none is.
-    var isWitness: Bool { overlap != nil || counted.hasSucceeded }
+    /// that none is, unless its search failed.
+    var isWitness: Bool { overlap.map { $0 != RunNotes.unknownOverlap } ?? counted.hasSucceeded }
 
     /// Whether it found `run` alive. Its note names only the oldest such run, and the same spool reports
     /// the later ones that have died.
