@@ -143,7 +143,7 @@ def guide_reader(server):
 @pytest.fixture(scope="class")
 def overtaken(server):
     """A follower and an import that ran while the log was restored, and the name of the first log."""
-    server.call("POST", "/v1/subscriptions", {"name": "errors"})
+    server.call("POST", "/v1/subscriptions", {"name": "fms01"})
     back_up(server)
     first_log, checkpoint = log_name(server), server.directory / "pipe-checkpoint"
     with (

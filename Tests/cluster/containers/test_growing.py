@@ -7,6 +7,7 @@ from support import releases
 from support.containers import block, curl, eventually
 from support.engine import IMAGE
 from support.guides import guide, replaced
+from support.harness import daybook
 
 pytestmark = pytest.mark.long_only
 
@@ -49,6 +50,15 @@ class TestThreeHosts:
         compose.until_backed_up()
         compose.until_well()
 
+    def test_a_backup_that_is_copied_out_is_whole(self, compose):
+        compose.run(block("docker compose cp"))
+        daybook("verify", compose.folder / "backups")
+
+    def test_each_hosts_token_is_named_after_its_node(self, compose):
+        listed = compose.daybook("db1", "token list").stdout
+        for host, node in compose.until_whole().items():
+            assert ("founding administrator" if host == "db1" else f"on node {node})") in listed
+
     def test_another_container_reaches_the_shared_name_only_by_https(self, compose):
         client = f'docker run --rm --network daybook_default -v "$PWD/ca.pem:/ca.pem" -e DAYBOOK_TOKEN=$(cat token) {IMAGE}'
         compose.run(f"{client} replay --newest 1 --to https://daybook:7400 --ca /ca.pem")
@@ -72,6 +82,18 @@ class TestThreeHosts:
             edit(compose, with_two_more_hosts)
             compose.run("docker compose up --detach --wait")
         compose.names += ("db4", "db5")
+        compose.until_whole()
+        compose.assert_nothing_lost()
+
+    def test_five_hosts_become_three(self, compose):
+        numbers = compose.until_whole()
+        with compose.clients():
+            for host in ("db4", "db5"):
+                compose.run(replaced(block("member delete"), {"delete 2": f"delete {numbers[host]}"}))
+            compose.run("docker compose stop db4 db5")
+            edit(compose, lambda text: replaced(text, {"db1,db2,db3,db4,db5": "db1,db2,db3"}))
+            compose.run(replaced(block("for host in"), {"docker compose build\n": ""}))
+        compose.names = compose.names[:3]
         compose.until_whole()
         compose.assert_nothing_lost()
 

@@ -190,7 +190,7 @@ def test_the_commands_for_clients(terminal, server):
     assert "csv-1" in rows and "csv-2" in rows
     terminal.variables |= {"LOG": server.ask("GET", "/health/live").header("daybook-log"), "CURSOR": "0"}
     terminal.run(guide("$CURSOR", "clients"), "csv-1")
-    terminal.run(guide('"name":"errors"', "clients") + "daybook subscription list --token-file admin-token")
+    terminal.run(guide('"name":"fms01"', "clients") + "daybook subscription list --token-file admin-token")
     terminal.run(guide('"running"', "clients"), "from-file")
     terminal.run(guide("application update", "filemaker"))
 

@@ -136,6 +136,12 @@ def test_the_archive_has_the_program_and_its_units(prefix):
     assert sorted(os.listdir(prefix / "lib/systemd/system")) == units
 
 
+def test_the_guide_removes_all_files_of_the_archive(packages, prefix):
+    remove = replaced(guide("xargs rm", "installing"), {"x86_64": "*", "/usr": str(prefix)})
+    subprocess.run(["sh", "-c", remove], cwd=packages.directory, check=True)
+    assert [path for path in prefix.rglob("*") if not path.is_dir()] == []
+
+
 @pytest.mark.cluster(flags=("--checkpoint-every-s", "1"))
 def test_the_python_verifiers_run_where_they_are_and_leave_nothing_behind(prefix, server, scratch):
     folder = prefix / "share/daybook/verifiers"

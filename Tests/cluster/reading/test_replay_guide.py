@@ -230,7 +230,8 @@ class TestCopies:
         server.run("sink", "resume", "copy", "--from", "0")
         found = copies.assert_right()
         assert "c-1" in found and "lost-1" not in found
-        assert copies.consumer.select("SELECT 1 FROM set_aside WHERE json ->> 'unique_id' = 'lost-1'")
+        lost = copies.consumer.select(guide("NOT IN", "replay").split('"')[1])
+        assert "lost-1" in (ids := {json.loads(text)["unique_id"] for (text,) in lost}) and not ids & set(found)
 
     def test_the_program_obeys_a_restart_row_after_its_position(self, copies):
         copies.consumer.kill()
