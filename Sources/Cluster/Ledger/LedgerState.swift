@@ -27,7 +27,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
     case sixthRules = 9
     /// The format of logs with rules 7.
     case seventhRules = 10
-    /// The format of logs with rules 8; open until the next release.
+    /// The format of logs with rules 8.
     case eighthRules = 11
 
     package static let current = StateFormat.eighthRules

@@ -21,7 +21,7 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     case v8 = 8
     /// Release 0.6.0.
     case v9 = 9
-    /// Open until the next release.
+    /// Release 0.7.0.
     case v10 = 10
 
     /// A node's status has what the newest compaction run has removed.
@@ -64,7 +64,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v6 = 6
     /// Release 0.6.0.
     case v7 = 7
-    /// Open until the next release.
+    /// Release 0.7.0.
     case v8 = 8
 
     package static let newest = allCases[allCases.count - 1]
