@@ -169,6 +169,19 @@ def test_policies_that_remove_nothing_agree_and_refusals_do_not_warn(start_clust
     assert "warning" not in server.run("compact", token=server.token, code=1).stderr
 
 
+@pytest.mark.parametrize("open_events", ["", "a"])
+def test_only_a_segment_with_events_completes_a_merge_of_the_index(start_cluster, open_events):
+    server = start_cluster(serve=True, flags=("--segment-bytes", str(SEGMENT_BYTES), "--uncompressed-segments", "all"))
+    for number in range(6):
+        record(server, str(number))
+        server.seal()
+    # The new leader's first entry opens a segment.
+    server.restart()
+    for unique_id in open_events:
+        record(server, unique_id)
+    compare(server, "uncompressed", "latest", 0)
+
+
 def test_the_first_estimate_and_a_retry_point_to_damage(start_cluster):
     server = start_cluster(serve=True, flags=("--segment-bytes", str(SEGMENT_BYTES)))
     server.seal()

@@ -177,7 +177,9 @@ extension ReplicatedLog {
         let oldest = catalogue.archive.segments.first { $0.nextSequence > start }
         let expires =
             rules.policy == .expire && oldest.map { $0.seal.timestamp < rules.timeBound } == true
-        let merges = !expires && unmerged.count + catalogue.tail.count + 1 >= IndexTables.fanIn
+        // A segment without events gets no table.
+        let newTables = catalogue.tail.count { $0.nextSequence > $0.header.firstSequence } + 1
+        let merges = !expires && unmerged.count + newTables >= IndexTables.fanIn
         let saved = merges ? 2 * (IndexTables.fanIn - 1) : 0
         return DirectoryBytes(
             segments: DirectoryBytes.blockBytes,
