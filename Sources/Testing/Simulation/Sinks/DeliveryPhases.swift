@@ -15,6 +15,8 @@ extension Simulation {
     private static let settlingNanoseconds: UInt64 = 8_000_000_000
     /// Longer than a lease.
     private static let idleNanoseconds: UInt64 = LeaseTerm.sinkNanoseconds + 5_000_000_000
+    /// While the log's time is ahead, even an idle leader records its clock so often (`reviewClock`).
+    private static let idleClockReadingLimit: Int = 4
 
     func startDelivery() {
         let delivery = DeliveryRun(
@@ -85,6 +87,12 @@ extension Simulation {
         let commandCount: Int = delivery.log.commands.count
         let doneCount: Int = delivery.log.retention.doneCount
         try delivery.log.add(entry, leaf: &leaf)
+        if entry.header.kind == .directory, entry.header.recordCount == 0 {
+            var cursor = ByteCursor(entry.header.bodyRange)
+            if case .directory(.setClock) = try DirectoryCommand(&cursor, entry.bytes.span).change {
+                delivery.clockReadingCount += 1
+            }
+        }
         for row in delivery.log.rows[delivery.check.events.count...] {
             let content: Int? = row.isAdministration ? nil : history.content(withDigest: row.digest)
             delivery.check.events.append(
@@ -134,8 +142,10 @@ extension Simulation {
             try run(until: later(Self.settlingNanoseconds))
         }
         let before: LogIndex = delivery.applied
+        delivery.clockReadingCount = 0
         try run(until: later(Self.idleNanoseconds))
-        guard delivery.applied == before else {
+        let readings = UInt64(min(delivery.clockReadingCount, Self.idleClockReadingLimit))
+        guard delivery.applied.value == before.value + readings else {
             throw Violation("idle sinks make the log grow from \(before) to \(delivery.applied)")
         }
         guard delivery.sinks.allSatisfy({ $0.readUntil != .absent }) else {

@@ -41,6 +41,8 @@ final class DeliveryRun {
     /// The committed entries as far as the check has seen them.
     var log: LogAudit = .init()
     var applied: LogIndex = .zero
+    /// Entries among them that only record the leader's clock.
+    var clockReadingCount: Int = 0
     var sinks: [SubscriptionRow] = []
 
     init(random: RandomSource, cluster: Identifier, faultsEnd: Instant) {
