@@ -89,7 +89,8 @@ import Records
             head: connection.head, body: connection.body, isOversized: false, id: "r", time: moment,
             randomBytes: { [UInt8](repeating: 7, count: Entropy.byteCount) })
         incoming.isEncrypted = true
-        var (admission, _) = core.plan(incoming, in: connection.bytes.span)
+        let (plan, route) = core.plan(incoming, in: connection.bytes.span)
+        var admission = plan
         if case .hash(let work) = admission {
             admission = work.resume(
                 digest: [UInt8](repeating: 0, count: PasswordHash.digestByteCount),
@@ -99,6 +100,8 @@ import Records
         switch admission {
         case .respond(let answer): check(answer)
         case .live, .ready, .member, .metrics, .askProvider: break
+        // The metrics look up the age of each reader's oldest unread revision.
+        case .readLog where route?.label == "GET /metrics": break
         case .append:
             precondition(isKnown, "let in without a token")
             checkRecords(core.features.events.draft)
