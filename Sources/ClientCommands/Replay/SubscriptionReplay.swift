@@ -17,6 +17,9 @@ struct SubscriptionReplay: ~Copyable {
     /// Room for 1,000 of the longest rows.
     private static let pageBytes: Int = 256 * 1_024 * 1_024
     private static let waitSeconds: Int = 20
+    private static let restartWarning: String =
+        "the log was restored or repaired, so your copy is no longer right. Set it aside, let an administrator run "
+        + "`daybook subscription delete`, and create the subscription again with `--from 0 --removals`"
 
     private let client: HTTPClient
     private let path: String
@@ -71,6 +74,9 @@ struct SubscriptionReplay: ~Copyable {
                 try output.waitUntilTaken()
             }
             warnOfMissing(page)
+            if rows.contains(where: { page.member("restart", $0) != nil }) {
+                warnings.printOnce(Self.restartWarning)
+            }
             guard try acknowledge(page) else { continue }
             patience.progress()
             // An older gateway does not say whether more rows follow.

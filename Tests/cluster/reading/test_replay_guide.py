@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import itertools
 import json
 import os
 import signal
@@ -230,8 +231,7 @@ class TestCopies:
         server.run("sink", "resume", "copy", "--from", "0")
         found = copies.assert_right()
         assert "c-1" in found and "lost-1" not in found
-        lost = copies.consumer.select(guide("NOT IN", "replay").split('"')[1])
-        assert "lost-1" in (ids := {json.loads(text)["unique_id"] for (text,) in lost}) and not ids & set(found)
+        assert copies.consumer.select("SELECT 1 FROM set_aside WHERE json ->> 'unique_id' = 'lost-1'")
 
     def test_the_program_obeys_a_restart_row_after_its_position(self, copies):
         copies.consumer.kill()
@@ -333,3 +333,36 @@ def test_a_session_does_not_delete_its_own_subscription_in_place_of_a_namesake(s
         server.call("POST", SUBSCRIPTIONS, {"name": "plain"}, token=token)
     assert "has no application" in server.run("subscription", "delete", "/plain", token=session, code=1).stderr
     assert len(server.call("GET", "/v1/cluster/subscriptions")["subscriptions"]) == 2
+
+
+def test_the_guide_posts_what_a_restore_has_lost_and_nothing_outdated(start_cluster, scratch):
+    """Each run's revisions fall before the backup, between backup and restore, or after it, in every way."""
+    server = start_cluster(serve=True, token_flags=("--application", "planox2"))
+    revisions = ({}, STOP, STOP | {"notes": ["corrected"]})
+    runs = [phases for count in (1, 2, 3) for phases in itertools.combinations_with_replacement("abc", count)]
+
+    def post(phase):
+        for phases in runs:
+            for own, members in zip(phases, revisions, strict=False):
+                if own == phase:
+                    record(server, "".join(phases), **members)
+        assert_becomes(consumer.table, summary(current()), "the program")
+
+    def current():
+        return server.run("search", "--limit", "0", "--json", token=server.token).rows
+
+    consumer = Consumer(server, scratch / "reposting")
+    try:
+        server.call("POST", SUBSCRIPTIONS, COPY, token=server.token)
+        post("a")
+        server.run("backup", scratch / "before-loss")
+        post("b")
+        restore(server, scratch / "before-loss")
+        post("c")
+        lost = consumer.select(guide("FROM set_aside AS old", "replay").split('"')[1])
+    finally:
+        consumer.kill()
+    server.run("append", "--no-alerts", "-", input="".join(f"{text}\n" for (text,) in lost))
+    wanted = {"".join(phases): revisions[len(phases) - 1].get("notes") for phases in runs}
+    assert {row["unique_id"]: row.get("notes") or None for row in current()} == wanted
+    assert "was restored" in server.run("replay", "--subscription", "copy", token=server.token).stderr
