@@ -11,7 +11,7 @@ final class JobRecorder {
     static let diskMilliseconds: Int32 = 5_000
     /// How long the start waits for the token to be read. It then goes by the token's source.
     private static let tokenMilliseconds: Int32 = 1_000
-    /// How long the stop waits for the search for an earlier run. Its note then names none.
+    /// How long the stop waits for the search for an earlier run. Its note then says `earlier_run_unknown`.
     private static let searchMilliseconds: Int32 = 1_000
 
     private let options: RunOptions

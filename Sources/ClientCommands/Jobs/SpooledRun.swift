@@ -41,8 +41,11 @@ final class SpooledRun: Sendable {
     /// Looks in the spool for the oldest earlier run of this job that is still running.
     func earlierRun() -> EarlierRun {
         guard let spool, let names = try? spool.list() else { return .unknown }
+        var result = EarlierRun.notRunning
         for other in names where other < name && other.hasSuffix(Spool.Suffix.run) {
-            guard let entry = try? spool.open(other), !entry.isComplete else { continue }
+            let opened: SpoolEntry?
+            do { opened = try spool.open(other) } catch { (opened, result) = (nil, .unknown) }
+            guard let entry = opened, !entry.isComplete else { continue }
             let (run, own) = (entry.record.run, start.run)
             if (run.script, run.file, run.host) == (own.script, own.file, own.host),
                 entry.record.destination.application == start.destination.application
@@ -50,7 +53,7 @@ final class SpooledRun: Sendable {
                 return .running(startTime: run.startTime)
             }
         }
-        return .notRunning
+        return result
     }
 
     func store(_ run: JobRun) {

@@ -173,6 +173,7 @@ private struct LockedJob {
             // A skipped run that could not search its spool.
             let notes = #"[{"outcome":"ok","earlier_run_unknown":true}]"#
             bench.post("blind \(bench.seconds)", start: bench.seconds + lead, notes: notes)
+            if dice.chance(50) { bench.engine = nil }
         default: return
         }
         bench.wait(20)

@@ -126,7 +126,7 @@ def test_a_run_names_the_oldest_run_of_its_job_that_is_alive(site):
     assert named("sync") is None
 
 
-def test_a_run_without_a_spool_says_that_it_knows_of_no_earlier_run(site):
+def test_a_run_without_a_spool_says_that_earlier_runs_are_unknown(site):
     site.run("sync", ["true"], "--spool", site.token_file / "spool")
     assert site.revisions()[-1]["notes"][0]["earlier_run_unknown"] is True
 

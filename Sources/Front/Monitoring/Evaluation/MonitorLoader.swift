@@ -186,13 +186,16 @@ struct MonitorLoader: Sendable {
         askForRecords(with: Array(open.map(\.sequence).sorted(by: >).prefix(Self.openLimit)))
     }
 
-    /// Goes on with the unread among `open` and each host's runs from its last success on.
+    /// Goes on with the unread among `open` and each host's runs from its last success on. A success
+    /// that could not look for earlier runs does not count.
     private mutating func askForRecords(with open: [Sequence]) {
         var last: [Sequence] = []
         for host in loaded.histories.flatMap(\.hosts) {
             let newest: ArraySlice<CountedRun> = host.runs.suffix(JobRuns.resultLimit)
-            let tail: ArraySlice<CountedRun> =
-                newest[(newest.lastIndex(where: \.hasSucceeded) ?? newest.startIndex)...]
+            let success = newest.lastIndex {
+                $0.hasSucceeded && loaded.overlaps[$0.sequence] != RunNotes.unknownOverlap
+            }
+            let tail: ArraySlice<CountedRun> = newest[(success ?? newest.startIndex)...]
             // Failures that overlap that success still count (`JobRuns.failures`).
             last += newest[..<tail.startIndex].filter {
                 $0.isFailed && $0.sequence > tail.first?.sequence ?? .zero

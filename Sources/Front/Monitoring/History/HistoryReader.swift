@@ -222,11 +222,14 @@ package struct HistoryReader: Sendable {
         if lookup.isOver { finish() }
     }
 
+    /// The successes that `lastResults` looks at.
+    private static let successLimit: Int = 4
+
     /// The runs whose notes tell whether a host's open runs are alive. There are several successes,
     /// because the last ones may not know.
     private static func lastResults(among runs: [CountedRun]) -> [Sequence] {
         guard runs.contains(where: \.isOpen) else { return [] }
-        let successes = runs.reversed().lazy.filter(\.hasSucceeded).prefix(4)
+        let successes = runs.reversed().lazy.filter(\.hasSucceeded).prefix(successLimit)
         return (successes + [runs.last(where: \.hasStopped)].compactMap { $0 }).map(\.sequence)
     }
 
