@@ -18,7 +18,7 @@ struct SubscriptionReplay: ~Copyable {
     private static let pageBytes: Int = 256 * 1_024 * 1_024
     private static let waitSeconds: Int = 20
     private static let restartWarning: String =
-        "the log was restored or repaired, so your copy is no longer right. Set it aside, let an administrator run "
+        "a `restart` row says that your copy is no longer right, as after a restore. Set it aside, let an administrator run "
         + "`daybook subscription delete`, and create the subscription again with `--from 0 --removals`"
 
     private let client: HTTPClient

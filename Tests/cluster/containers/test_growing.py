@@ -51,7 +51,8 @@ class TestThreeHosts:
         compose.until_well()
 
     def test_a_backup_that_is_copied_out_is_whole(self, compose):
-        compose.run(block("docker compose cp"))
+        compose.run(block("docker compose cp") * 2)
+        assert not (compose.folder / "backups" / "daybook").exists()
         daybook("verify", compose.folder / "backups")
 
     def test_each_hosts_token_is_named_after_its_node(self, compose):

@@ -338,8 +338,8 @@ def test_a_session_does_not_delete_its_own_subscription_in_place_of_a_namesake(s
 def test_the_guide_posts_what_a_restore_has_lost_and_nothing_outdated(start_cluster, scratch):
     """Each run's revisions fall before the backup, between backup and restore, or after it, in every way."""
     server = start_cluster(serve=True, token_flags=("--application", "planox2"))
-    revisions = ({}, STOP, STOP | {"notes": ["corrected"]})
-    runs = [phases for count in (1, 2, 3) for phases in itertools.combinations_with_replacement("abc", count)]
+    revisions = ({}, {"notes": ["half"]}, {"notes": ["most"]}, STOP, STOP | {"notes": ["corrected"]})
+    runs = [phases for count in range(1, 6) for phases in itertools.combinations_with_replacement("abc", count)]
 
     def post(phase):
         for phases in runs:
@@ -365,4 +365,4 @@ def test_the_guide_posts_what_a_restore_has_lost_and_nothing_outdated(start_clus
     server.run("append", "--no-alerts", "-", input="".join(f"{text}\n" for (text,) in lost))
     wanted = {"".join(phases): revisions[len(phases) - 1].get("notes") for phases in runs}
     assert {row["unique_id"]: row.get("notes") or None for row in current()} == wanted
-    assert "was restored" in server.run("replay", "--subscription", "copy", token=server.token).stderr
+    assert "no longer right" in server.run("replay", "--subscription", "copy", token=server.token).stderr

@@ -15,7 +15,7 @@ extension Simulation {
     private static let settlingNanoseconds: UInt64 = 8_000_000_000
     /// Longer than a lease.
     private static let idleNanoseconds: UInt64 = LeaseTerm.sinkNanoseconds + 5_000_000_000
-    /// While the log's time is ahead, even an idle leader records its clock so often (`reviewClock`).
+    /// The most readings of its clock that an idle leader records while the log's time is ahead (`reviewClock`).
     private static let idleClockReadingLimit: Int = 4
 
     func startDelivery() {
