@@ -172,7 +172,7 @@ class TestSampleWindows:
         lines = run_lines("expired", "Rare", "Rare", "2026-11-03T15:00:00Z", "12/03/2026 03:00 PM")
         folder, state = apply(site.directory / "expired", writes(lines)), str(site.directory / "state")
         site.collect(folder, "--state", state)
-        site.advance_clock(3 * 86_400)
+        site.jump_clock(3 * 86_400)
         site.server.run("compact", "--policy", "expire:2", "--wait")
         assert site.runs("expired") == []
         moved = 'Schedule "Rare" scheduled for 12/04/2026 03:00 PM.'

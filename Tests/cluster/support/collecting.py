@@ -70,10 +70,13 @@ class Site:
         )
         return path
 
+    def jump_clock(self, seconds: int) -> None:
+        self.clock.clock(self.clock.get(CLOCK) // 10**9 + seconds)
+
     def advance_clock(self, seconds: int) -> None:
         """A jump would be an outage, so it takes small steps. The command makes the monitors see each."""
         for _ in range(seconds // 4):
-            self.clock.clock(self.clock.get(CLOCK) // 10**9 + 4)
+            self.jump_clock(4)
             self.server.call("POST", "/v1/monitors/everything/unmute")
 
     def collect(self, folder: Path, *flags: str, code: int | None = 0) -> Done:
