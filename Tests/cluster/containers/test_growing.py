@@ -7,7 +7,7 @@ from support import releases
 from support.containers import block, curl, eventually
 from support.engine import IMAGE
 from support.guides import guide, replaced
-from support.harness import daybook
+from support.program import daybook
 
 pytestmark = pytest.mark.long_only
 
