@@ -233,8 +233,9 @@ class Walk:
             probe.open("#/notifications");""")
         tab.see_dialog("This page is out of date")
 
-    def test_a_running_compaction_can_be_stopped(self, tab):
+    def test_a_running_compaction_can_be_stopped(self, tab, site):
         """A real run ends too soon, so the page gets a status in which it goes on."""
+        tab.load(site.admin_token)
         tab.open("cluster")
         tab.run("""const real = window.fetch;
             window.restoreFetch = () => { window.fetch = real; };
