@@ -71,14 +71,17 @@ struct PollerTests {
         #expect(ready.isEmpty)
     }
 
-    @Test func `a hang-up is reported without any interest`() throws {
-        let poller = try Poller()
-        var ready: [Readiness] = []
-        try StreamSocket.pair().split { first, second in
-            try poller.register(first.descriptor, token: 5, interest: [])
-            try second.close()
-            try poller.wait(timeoutNanoseconds: 0, into: &ready)
-            #expect(ready.map(\.isHangUp) == [true])
+    /// Runs in its own process: a child that another test is starting would keep the socket open.
+    @Test func `a hang-up is reported without any interest`() async {
+        await #expect(processExitsWith: .success) {
+            let poller = try Poller()
+            var ready: [Readiness] = []
+            try StreamSocket.pair().split { first, second in
+                try poller.register(first.descriptor, token: 5, interest: [])
+                try second.close()
+                try poller.wait(timeoutNanoseconds: 0, into: &ready)
+                #expect(ready.map(\.isHangUp) == [true])
+            }
         }
     }
 

@@ -126,13 +126,16 @@ struct SocketTests {
         #expect(bytes == [9])
     }
 
-    @Test func `writing to a peer that is gone says closed and raises no signal`() throws {
-        try StreamSocket.pair().split { first, second in
-            try second.close()
-            #expect(try first.write([1]) == .closed)
-            #expect(try first.write([1]) == .closed)
-            var bytes: [UInt8] = []
-            #expect(try first.read(into: &bytes) == .closed)
+    /// Runs in its own process: a child that another test is starting would keep the socket open.
+    @Test func `writing to a peer that is gone says closed and raises no signal`() async {
+        await #expect(processExitsWith: .success) {
+            try StreamSocket.pair().split { first, second in
+                try second.close()
+                #expect(try first.write([1]) == .closed)
+                #expect(try first.write([1]) == .closed)
+                var bytes: [UInt8] = []
+                #expect(try first.read(into: &bytes) == .closed)
+            }
         }
     }
 
@@ -154,23 +157,29 @@ struct SocketTests {
                 == "listen on 127.0.0.1:\(port): Address already in use (EADDRINUSE)")
     }
 
-    @Test func `a port is free again as soon as its listener is closed`() throws {
-        let port = try {
-            let link = try Connected()
-            _ = try link.client.write([1])
-            return try link.listener.localPort()
-        }()
-        #expect(try ListeningSocket(SocketAddress("127.0.0.1:\(port)")).localPort() == port)
+    /// Runs in its own process: a child that another test is starting would keep the socket open.
+    @Test func `a port is free again as soon as its listener is closed`() async {
+        await #expect(processExitsWith: .success) {
+            let port = try {
+                let link = try Connected()
+                _ = try link.client.write([1])
+                return try link.listener.localPort()
+            }()
+            #expect(try ListeningSocket(SocketAddress("127.0.0.1:\(port)")).localPort() == port)
+        }
     }
 
-    @Test func `a connection that nobody takes is refused`() throws {
-        let port = try ListeningSocket(SocketAddress("127.0.0.1:0")).localPort()
-        let error = #expect(throws: SystemError.self) {
-            let socket = try StreamSocket.connect(to: SocketAddress("127.0.0.1:\(port)"))
-            #expect(try wait(for: socket.descriptor, .write).isHangUp)
-            try socket.connectResult()
+    /// Runs in its own process: a child that another test is starting would keep the socket open.
+    @Test func `a connection that nobody takes is refused`() async {
+        await #expect(processExitsWith: .success) {
+            let port = try ListeningSocket(SocketAddress("127.0.0.1:0")).localPort()
+            let error = #expect(throws: SystemError.self) {
+                let socket = try StreamSocket.connect(to: SocketAddress("127.0.0.1:\(port)"))
+                #expect(try wait(for: socket.descriptor, .write).isHangUp)
+                try socket.connectResult()
+            }
+            #expect(error?.name == "ECONNREFUSED")
         }
-        #expect(error?.name == "ECONNREFUSED")
     }
 
     @Test func `no connection waits where nobody has connected`() throws {
