@@ -47,6 +47,24 @@ struct LockedJobTests {
         #expect(bench.incidents == ["hung"])
     }
 
+    @Test(arguments: [1, 4, JobRuns.resultLimit - 1])
+    func `the page keeps a hang through runs that could not search their spool`(count: Int) {
+        var bench = MonitorBench()
+        bench.log.writer = "daybook run"
+        for number in 1...10 { bench.post("old \(number)", start: -number * 3_600, lasting: 20) }
+        bench.post("stuck", lasting: nil)
+        bench.wait(3_600)
+        bench.post("skipped", notes: LockedJob.note(earlierStart: 0))
+        for number in 0..<count {
+            bench.wait(3_600)
+            bench.post("blind \(number)", notes: LockedJob.unknownNote)
+        }
+        #expect(pageShowsHang(bench))
+        bench.wait(3_600)
+        bench.post("next", notes: LockedJob.note(earlierStart: nil))
+        #expect(!pageShowsHang(bench))
+    }
+
     @Test(arguments: [#""soon""#, "7", #""9999-12-31T23:59:59Z""#, "null"])
     func `a note without an earlier time names no run`(value: String) {
         var bench = MonitorBench()
@@ -92,6 +110,8 @@ private struct LockedJob {
         otherRuns = grouping == .whole ? dice.pick([0, 1, 70]) : dice.pick([0, 1])
         skipCount = dice.chance(otherRuns == 0 ? 60 : 0) ? 70 : dice.number(1...4)
     }
+
+    static let unknownNote = #"[{"outcome":"ok","earlier_run_unknown":true}]"#
 
     static func note(earlierStart: Int?, isFailed: Bool = false) -> String {
         let member = earlierStart.map {
@@ -170,9 +190,12 @@ private struct LockedJob {
             let notes = Self.note(earlierStart: hungAt, isFailed: skipsFail)
             if otherRuns == 0 { bench.post("late \(bench.seconds)", start: start, notes: notes) }
         case 5 where otherRuns == 0:
-            // A skipped run that could not search its spool.
-            let notes = #"[{"outcome":"ok","earlier_run_unknown":true}]"#
-            bench.post("blind \(bench.seconds)", start: bench.seconds + lead, notes: notes)
+            // Skipped runs that could not search their spool.
+            for _ in 0..<dice.pick([1, 6, 40]) {
+                let (id, start) = ("blind \(bench.seconds)", bench.seconds + lead)
+                bench.post(id, start: start, notes: Self.unknownNote)
+                bench.wait(1)
+            }
             if dice.chance(50) { bench.engine = nil }
         default: return
         }
@@ -198,14 +221,18 @@ private struct LockedJob {
 
     /// Reads the Scripts page, which has no incidents here and so sees only the runs of its history.
     private func pageFault(hangs: Bool) -> String? {
-        var reader = HistoryReader(now: bench.wall)
-        while !reader.isOver {
-            reader.take(bench.log.slice(for: reader.question(EventFilter())), end: bench.log.end)
-        }
-        let now = bench.wall.advanced(byMicroseconds: lead * MonitorPeriod.second)
-        let found = reader.histories.flatMap { ScriptAssessment($0, zone: .utc, now: now).findings }
         let isInHistory = isStored && bench.seconds < 30 * 86_400
-        return found.contains { $0.problem == .hung } != hangs && (isInHistory || !hangs)
+        return pageShowsHang(bench, lead: lead) != hangs && (isInHistory || !hangs)
             ? "the page says otherwise at \(bench.seconds)" : nil
     }
+}
+
+private func pageShowsHang(_ bench: MonitorBench, lead: Int = 0) -> Bool {
+    var reader = HistoryReader(now: bench.wall)
+    while !reader.isOver {
+        reader.take(bench.log.slice(for: reader.question(EventFilter())), end: bench.log.end)
+    }
+    let now = bench.wall.advanced(byMicroseconds: lead * MonitorPeriod.second)
+    let found = reader.histories.flatMap { ScriptAssessment($0, zone: .utc, now: now).findings }
+    return found.contains { $0.problem == .hung }
 }

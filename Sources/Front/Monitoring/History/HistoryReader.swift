@@ -45,6 +45,8 @@ package struct HistoryReader: Sendable {
     /// The last runs of each series, and whether they mention `next_due`.
     private var lastRuns: [Sequence: Bool] = [:]
     private var lookup: RunLookup = .init([])
+    /// Whether `lookup` has been given the earlier successes of `lastResults`.
+    private var hasAskedForEarlierResults: Bool = false
     /// Why it is over without a result.
     package private(set) var failure: String?
     /// False if a limit, damage or `stop` has cut the histories.
@@ -217,25 +219,28 @@ package struct HistoryReader: Sendable {
 
     private mutating func read(_ sequences: [Sequence]) {
         let starts = series.all.flatMap { RetriedStart.candidates(among: $0.runs, of: $0.script) }
-        let results = series.all.flatMap { Self.lastResults(among: $0.runs) }
+        let results = series.all.flatMap { lastResults(among: $0.runs) }
         (step, lookup) = (.records, RunLookup(sequences + starts + results))
         if lookup.isOver { finish() }
     }
 
-    /// The successes that `lastResults` looks at.
-    private static let successLimit: Int = 4
-
-    /// The runs whose notes tell whether a host's open runs are alive. There are several successes,
-    /// because the last ones may not know.
-    private static func lastResults(among runs: [CountedRun]) -> [Sequence] {
+    /// The runs whose notes tell whether a host's open runs are alive. They include earlier successes
+    /// once the last one's note has been read and does not know.
+    private func lastResults(among runs: [CountedRun]) -> [Sequence] {
         guard runs.contains(where: \.isOpen) else { return [] }
-        let successes = runs.reversed().lazy.filter(\.hasSucceeded).prefix(successLimit)
+        let overlap = runs.last(where: \.hasSucceeded).flatMap { lookup[$0.sequence]?.overlap }
+        let count = overlap == RunNotes.unknownOverlap ? JobRuns.resultLimit : 1
+        let successes = runs.reversed().lazy.filter(\.hasSucceeded).prefix(count)
         return (successes + [runs.last(where: \.hasStopped)].compactMap { $0 }).map(\.sequence)
     }
 
     private mutating func takeRecords(_ slice: Slice) {
         lookup.take(slice)
         if let reason = lookup.failure { return fail(reason) }
+        if lookup.isOver, !hasAskedForEarlierResults {
+            hasAskedForEarlierResults = true
+            lookup.add(series.all.flatMap { lastResults(among: $0.runs) })
+        }
         if lookup.isOver { finish() }
     }
 
@@ -257,7 +262,7 @@ package struct HistoryReader: Sendable {
             {
                 lookup[$0].map { RetriedStart.hasRunID($0.uniqueID) } ?? false
             }
-            for run in Self.lastResults(among: one.runs) {
+            for run in lastResults(among: one.runs) {
                 host.overlaps[run] = lookup[run]?.overlap
             }
             hosts[one.script, default: []].append(host)

@@ -8,17 +8,20 @@ package struct RunLookup: Sendable {
     private static let sliceBytes: UInt32 = 512 * 1_024
 
     /// Those that are still to be read, in ascending order.
-    private var rest: ArraySlice<Sequence>
+    private var rest: ArraySlice<Sequence> = []
     private var records: [Sequence: RunRecord] = [:]
     /// Why it is over without all records.
     package private(set) var failure: String?
     /// Whether damaged events were skipped.
     package private(set) var hasGaps: Bool = false
-    package private(set) var heldBytes: Int
+    package private(set) var heldBytes: Int = 0
 
-    package init(_ sequences: [Sequence]) {
-        rest = Set(sequences).filter { $0 < .greatest }.sorted()[...]
-        heldBytes = rest.count * MemoryLayout<Sequence>.stride
+    package init(_ sequences: [Sequence]) { add(sequences) }
+
+    /// Also reads those of `sequences` whose records it lacks.
+    mutating func add(_ sequences: [Sequence]) {
+        rest = Set(rest + sequences).filter { $0 < .greatest && records[$0] == nil }.sorted()[...]
+        heldBytes += rest.count * MemoryLayout<Sequence>.stride
     }
 
     package var isOver: Bool { rest.isEmpty || failure != nil }
