@@ -283,7 +283,8 @@ class TestCopies:
         assert any(row.get("expired") for row in run("replay", "--include-removed").rows)
 
     def test_a_start_or_permission_without_effect_is_pointed_out(self, copies):
-        assert "exists already" in copies.call("POST", body=COPY)["hint"]
+        hint = copies.call("POST", body=COPY)["hint"]
+        assert "exists already" in hint and "After a `restart` row, delete it" in hint
         past = {"name": "plain", "q": "started:<2020-01-01"}
         assert "from now on" in copies.call("POST", body=past)["hint"]
         assert "hint" not in copies.call("POST", body=past | {"name": "whole", "from": 0})
@@ -356,13 +357,16 @@ def test_the_guide_posts_what_a_restore_has_lost_and_nothing_outdated(start_clus
         server.call("POST", SUBSCRIPTIONS, COPY, token=server.token)
         post("a")
         server.run("backup", scratch / "before-loss")
+        record(server, "late-start", **STOP)
         post("b")
         restore(server, scratch / "before-loss")
+        record(server, "late-start")
         post("c")
         lost = consumer.select(guide("FROM set_aside AS old", "replay").split('"')[1])
     finally:
         consumer.kill()
     server.run("append", "--no-alerts", "-", input="".join(f"{text}\n" for (text,) in lost))
     wanted = {"".join(phases): revisions[len(phases) - 1].get("notes") for phases in runs}
+    wanted["late-start"] = STOP["notes"]
     assert {row["unique_id"]: row.get("notes") or None for row in current()} == wanted
     assert "no longer right" in server.run("replay", "--subscription", "copy", token=server.token).stderr

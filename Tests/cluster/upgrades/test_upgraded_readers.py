@@ -50,6 +50,7 @@ def check_reads(cluster, name):
     )
     answer = cluster.call("POST", RESET, {"from": when, "dry_run": True}, token=cluster.token)
     assert (answer["next_sequence"], answer["read_again"]) == (receipt["sequence"], 1)
+    assert "daybook upgrade finish" in answer["hint"]
 
 
 class TestUpgrade:
@@ -84,6 +85,7 @@ class TestUpgrade:
 
     def test_after_finish_they_work_and_new_runs_have_figures(self, cluster):
         cluster.finish()
+        assert "hint" not in cluster.call("POST", RESET, {"from": 0, "dry_run": True}, token=cluster.token)
         cluster.run("subscription", "reset", "planoorder/reader", "--from", "0")
         rows = cluster.run("replay", "--subscription", "reader", token=cluster.token).rows
         assert rows == cluster.replay(token=cluster.token)

@@ -13,6 +13,8 @@ struct SubscriptionReset: BufferedReader {
         .required("may_lack", MissingEvents.schema), .optional("hint", .text()),
     ])
 
+    private static let upgradeAdvice: String = "A reset needs `daybook upgrade finish` first."
+
     private let row: SubscriptionRow
     private let start: StartPosition
     /// nil in a dry run.
@@ -34,7 +36,7 @@ struct SubscriptionReset: BufferedReader {
         let isDryRun = request.parameters.flag(.dryRun) ?? false
         try request.parameters.validateInDeclaredOrder()
         guard isDryRun || state.logRules.resetsSubscriptions else {
-            throw Refusal(unfinishedUpgrade: "A reset needs `daybook upgrade finish` first.")
+            throw Refusal(unfinishedUpgrade: upgradeAdvice)
         }
         if let check = from.search
             ?? PositionCheck.plan(for: from.sequence, parameter: "from", state)
@@ -77,12 +79,12 @@ struct SubscriptionReset: BufferedReader {
         // The first slice's check covers the whole range.
         (rest.from, rest.check) = (slice.head.next, nil)
         guard rest.from >= min(rest.until ?? .zero, slice.head.end) else { return askFirstQuestion }
-        guard var command else { return [.respond(response)] }
-        command.then = .respond(response)
+        guard var command else { return [.respond(response(state))] }
+        command.then = .respond(response(state))
         return [.carryOut(.command(command))]
     }
 
-    private var response: Response {
+    private func response(_ state: GatewayState) -> Response {
         let isForward = start.sequence > row.position
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
@@ -94,7 +96,9 @@ struct SubscriptionReset: BufferedReader {
         object.member("read_again", isForward ? 0 : count, to: &body)
         object.member("skipped", isForward ? count : 0, to: &body)
         object.member("may_lack", missing.names, to: &body)
-        if let hint = start.hint { object.member("hint", hint, to: &body) }
+        let hints = [start.hint, state.logRules.resetsSubscriptions ? nil : Self.upgradeAdvice]
+            .compactMap(\.self)
+        if !hints.isEmpty { object.member("hint", hints.joined(separator: "; "), to: &body) }
         object.close(to: &body)
         return .json(body)
     }
