@@ -47,7 +47,8 @@ extension ClusterExamination {
             problem: "\(title(store.node)) had a log that differed from the majority's, or was "
                 + "damaged. It is set aside in \(store.path).",
             meaning: "If the other nodes' disks were rolled back, that is the only copy of some "
-                + "acknowledged events. \(Self.recoverySteps) Then delete the old store."
+                + "acknowledged events until they are recovered. \(Self.recoverySteps) "
+                + "Once the command lists nothing that you need, delete the old store."
                 + installation.deletionHint,
             host: host(store.node), command: store.recoveryCommand)
     }
@@ -57,8 +58,9 @@ extension ClusterExamination {
             .erasureUnfinished, node: id(store.node), subject: store.path,
             problem: "Erasures are not finished: \(store.path) may still have erased events.",
             meaning:
-                "Daybook never changes a store that was set aside, and it may have events that "
-                + "exist nowhere else. \(Self.recoverySteps) Then delete it: "
+                "Daybook never changes a store that was set aside. Until it is recovered, it may "
+                + "have events that exist nowhere else. \(Self.recoverySteps) "
+                + "Once the command lists nothing that you need, delete the store: "
                 + "`rm -r \(ShellWord.quoted(store.path))`." + installation.deletionHint,
             host: host(store.node), command: store.recoveryCommand)
     }

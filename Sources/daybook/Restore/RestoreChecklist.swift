@@ -121,6 +121,9 @@ struct RestoreChecklist {
                     + "Only older backups have them. If clients post them again, they are recorded as new."
             )
         }
+        items.append(
+            "Compactions after \(end), if any: the expired events and replaced revisions that they "
+                + "removed are readable again, until you compact again.")
         items += offer.checklist
         let known =
             offer.hasReadStore ? "the end of the replaced store, if any" : "the newest backup"

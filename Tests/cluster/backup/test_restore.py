@@ -222,7 +222,7 @@ class TestRestoreUntil:
                 "Secrets of sinks (siem)",
             ),
             *(f"--until left out {int(old.checkpoint[1]) - 10} events", "Erasures after", "signing key"),
-            *("--compact-every", "TLS certificates", "Backups: make one"),
+            *("--compact-every", "TLS certificates", "Backups: make one", "expired events"),
         ):
             assert text in checklist, f"{text!r} is not in: {checklist}"
         assert "subscription early" not in checklist and "Tokens:" not in checklist, checklist
