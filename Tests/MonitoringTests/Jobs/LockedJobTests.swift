@@ -48,13 +48,15 @@ struct LockedJobTests {
     }
 
     @Test(arguments: [1, 4, JobRuns.resultLimit - 1])
-    func `the page keeps a hang through runs that could not search their spool`(count: Int) {
+    func `the page keeps a hang through runs that are misdated or have no spool`(count: Int) {
         var bench = MonitorBench()
         bench.log.writer = "daybook run"
         for number in 1...10 { bench.post("old \(number)", start: -number * 3_600, lasting: 20) }
         bench.post("stuck", lasting: nil)
         bench.wait(3_600)
         bench.post("skipped", notes: LockedJob.note(earlierStart: 0))
+        bench.post("ahead", start: bench.seconds + 300, notes: LockedJob.note(earlierStart: 0))
+        #expect(pageShowsHang(bench))
         for number in 0..<count {
             bench.wait(3_600)
             bench.post("blind \(number)", notes: LockedJob.unknownNote)

@@ -225,11 +225,13 @@ package struct HistoryReader: Sendable {
     }
 
     /// The runs whose notes tell whether a host's open runs are alive. They include earlier successes
-    /// once the last one's note has been read and does not know.
+    /// if the last one is dated in the future, or once its note has been read and does not know.
     private func lastResults(among runs: [CountedRun]) -> [Sequence] {
         guard runs.contains(where: \.isOpen) else { return [] }
-        let overlap = runs.last(where: \.hasSucceeded).flatMap { lookup[$0.sequence]?.overlap }
-        let count = overlap == RunNotes.unknownOverlap ? JobRuns.resultLimit : 1
+        let needsEarlier = runs.last(where: \.hasSucceeded).map {
+            $0.startedAt > window.now || lookup[$0.sequence]?.overlap == RunNotes.unknownOverlap
+        }
+        let count = needsEarlier == true ? JobRuns.resultLimit : 1
         let successes = runs.reversed().lazy.filter(\.hasSucceeded).prefix(count)
         return (successes + [runs.last(where: \.hasStopped)].compactMap { $0 }).map(\.sequence)
     }
