@@ -33,7 +33,7 @@ extension ClusterExamination {
                 + "This node's directory may be the only copy of some acknowledged events, so do not "
                 + "wipe it. Stop the node, restart the other nodes and the gateways, and copy the "
                 + "stopped node's directory to old-node on another member's host. \(Self.recoverySteps) "
-                + "Then delete the copy, \(rejoining).",
+                + "Once the command lists nothing that you need, delete the copy, \(rejoining).",
             host: "that other host",
             command: Self.recoveryCommand("old-node")
                 + " --data \(ShellWord.quoted(installation.dataDirectory))")
