@@ -65,6 +65,8 @@ class Story:
         self.model = Model()
         self.kinds = kinds(server, f"http://127.0.0.1:{receiver.port}")
         self.backups = server.directory / "backups"
+        # The events that were erased when each dated backup was made.
+        self.erased_at: dict[str, set[str]] = {}
         self.outputs: list[str] = []
         # The last command that a restore has printed, while it has not run.
         self.advice: list[str] = []
@@ -144,6 +146,7 @@ class Story:
 
     def back_up(self) -> None:
         self.server.run("backup", self.backups, "--keep", "20")
+        self.erased_at[max(self.backups.glob("2*")).name] = set(self.model.erased)
 
     # Accidents
 
@@ -171,6 +174,22 @@ class Story:
         assert len(commands) <= 1, "one command recovers all old stores"
         self.advice = commands
         self.server.start_all()
+        for backup in re.findall(r"^restored from: .*/(.*)$", output, re.MULTILINE):
+            for name in sorted(self.erased_at.get(backup, set()) - self.model.erased):
+                self.follow_restored_erasure(name, output)
+
+    def follow_restored_erasure(self, name: str, output: str) -> None:
+        """An erasure that was undone returns with a backup that has it, and the restore has to say so."""
+        self.count += 1
+        notes = f"post-{self.count}"
+        posted = event(name, notes=[notes], stop_time="2030-01-01T00:00:00Z")
+        self.model.undone.discard(name)
+        if self.server.append([posted], self.server.token)[0].get("erased"):
+            assert "that the present store has erased" in output, f"{name} was erased again unannounced"
+            self.model.erased.add(name)
+            self.model.current.pop(name, None)
+        else:
+            self.model.current[name] = (notes, True)
 
     def damage(self) -> None:
         """Damages a segment that a backup has, perhaps from before its last compaction."""
