@@ -29,8 +29,10 @@ package enum StateFormat: UInt32, Comparable, Sendable {
     case seventhRules = 10
     /// The format of logs with rules 8.
     case eighthRules = 11
+    /// The format of logs with rules 9.
+    case ninthRules = 12
 
-    package static let current = StateFormat.eighthRules
+    package static let current = StateFormat.ninthRules
 
     /// The state format for these rules. Every replica writes the same bytes, whatever its release.
     package init(of rules: LogRules) {
@@ -44,6 +46,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
             case .v6: .sixthRules
             case .v7: .seventhRules
             case .v8: .eighthRules
+            case .v9: .ninthRules
             }
     }
 

@@ -23,6 +23,8 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     case v9 = 9
     /// Release 0.7.0.
     case v10 = 10
+    /// Release 0.8.0.
+    case v11 = 11
 
     /// A node's status has what the newest compaction run has removed.
     package var reportsRemovedAmount: Bool { self >= .v10 }
@@ -66,6 +68,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v7 = 7
     /// Release 0.7.0.
     case v8 = 8
+    /// Release 0.8.0.
+    case v9 = 9
 
     package static let newest = allCases[allCases.count - 1]
 
@@ -80,6 +84,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         case .v6: .v8
         case .v7: .v9
         case .v8: .v10
+        case .v9: .v11
         }
     }
 
