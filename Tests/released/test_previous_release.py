@@ -16,7 +16,7 @@ from support import releases
 from support.harness import BINARY, ROOT
 
 DIFFERENCES = tomllib.loads(Path(__file__).with_name("differences.toml").read_text()).get("difference", [])
-KINDS = ("wording", "added member", "corrected fault")
+KINDS = ("wording", "added member", "corrected fault", "announced break")
 # Paths below the release's Tests/cluster. Without --long, only these run.
 SAMPLE = ("gateway/test_strict.py", "commands/test_selecting.py")
 # With --long, all others run. These test the release's own pages, packages and tools, or older releases.

@@ -13,7 +13,7 @@ from support.cluster import GATEWAY
 from support.fake_clock import DAY, HOUR
 from support.harness import until
 from support.outbound import Endpoint
-from support.releases import PREVIOUS, program
+from support.releases import BY_VERSION, program
 from support.wire import event, sensitive
 
 MINUTE = 60
@@ -283,8 +283,9 @@ def test_a_long_time_behind_changes_no_date_of_an_incident_or_monitor(start_clus
     until(lambda: dates() == before, TIMEOUT, "the dates return")
 
 
+@pytest.mark.long_only
 def test_a_released_store_that_is_a_year_ahead_says_so_until_the_upgrade_is_finished(start_cluster, receiver):
-    old = program(PREVIOUS)
+    old = program(BY_VERSION["0.6.0"])
     cluster = start_cluster(serve=True, fake_clock=True, flags=FLAGS, binaries={1: old, "cli": old})
     site = Site(cluster, receiver)
     site.watch_jobs("before")

@@ -24,6 +24,7 @@ RELEASED_VERSIONS = {
     "0.4.0": "0.4.0~dev+1636.commit.4561cab89c38",
     "0.5.0": "0.5.0~dev+1980.commit.56ab9ac61bad",
     "0.6.0": "0.6.0+2111.commit.c0e778ce4d6a",
+    "0.7.0": "0.7.0+2242.commit.90b9f94e9f4a",
 }
 # The sources of the files that dpkg and systemd read in those packages.
 RELEASED_FILES = {

@@ -35,6 +35,7 @@ RELEASES = (
     Release("0.4.0", "4561cab89c38b5d416f16e3f891cc1e385afc8d5", protocol=7, rules=5),
     Release("0.5.0", "56ab9ac61badcc6d61f9717179c500332562c53f", protocol=8, rules=6),
     Release("0.6.0", "c0e778ce4d6a35a2f0f882b8fd3d6ec7ef02dc08", protocol=9, rules=7),
+    Release("0.7.0", "90b9f94e9f4a67579bd831d94058ee8fe0387be1", protocol=10, rules=8),
 )
 PREVIOUS = RELEASES[-1]
 BY_VERSION = {release.version: release for release in RELEASES}

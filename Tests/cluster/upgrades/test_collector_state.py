@@ -30,6 +30,7 @@ def test_the_state_is_read_to_its_end_and_written_in_the_new_format(server, tmp_
     assert [row["duration_seconds"] for row in server.run("search", "--json").rows] == [60]
 
 
+@pytest.mark.long_only
 @pytest.mark.parametrize("has_access_log", [False, True])
 @pytest.mark.parametrize("hours", [1, 12], ids=["all-lines-recent", "most-lines-settled"])
 def test_a_state_of_0_6_0_keeps_its_jobs_and_revises_no_run(scratch, hours, has_access_log):

@@ -130,6 +130,10 @@ class TestStoreOf_0_6_0(LaterRemovals, RecordedRemovals):
     version = "0.6.0"
 
 
+class TestStoreOf_0_7_0(LaterRemovals, RecordedRemovals):
+    version = "0.7.0"
+
+
 def test_the_store_of_every_release_is_tested():
     tested = [steps.version for name, steps in globals().items() if name.startswith("TestStoreOf")]
     assert tested == [release.version for release in RELEASES]

@@ -1,7 +1,7 @@
 """Three nodes and a gateway of a release are upgraded one by one under load, with kills and a way back,
 until the upgrade is finished and that release is refused.
 
-`pytest -k from_0_6_0` selects the upgrade from one release.
+`pytest -k from_0_7_0` selects the upgrade from one release.
 """
 
 import signal
@@ -327,6 +327,11 @@ class RollingUpgrade:
         print(f"{len(load.acknowledged)} events, {load.retries} posted again")
 
 
+class TestFrom_0_7_0(RollingUpgrade):
+    version = "0.7.0"
+
+
+@pytest.mark.long_only
 class TestFrom_0_6_0(RollingUpgrade):
     version = "0.6.0"
 

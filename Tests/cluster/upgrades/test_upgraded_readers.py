@@ -7,6 +7,8 @@ from support.harness import BINARY
 from support.mixed_cluster import NEW, NODES, OLD, Mixed
 from support.wire import event
 
+pytestmark = pytest.mark.long_only
+
 ORIGIN = releases.BY_VERSION["0.6.0"]
 RESET = "/v1/subscriptions/reader/reset"
 FIGURES = ("ended_at", "revisions_removed", "bytes_freed")
