@@ -368,7 +368,7 @@ let package = Package(
             imports: [
                 "Bytes", "ClientCommands", "CommandLine", "Crypto", "Delivery", "Diagnosis",
                 "EventFiles", "Gateway", "HTTPWire", "ImportSuggestions", "JSON", "Linux",
-                "Monitoring", "PeerWire", "Records", "Replica", "SegmentInspection",
+                "Monitoring", "PeerWire", "Queries", "Records", "Replica", "SegmentInspection",
                 "StoreCommands", "Times",
             ]),
         tests(

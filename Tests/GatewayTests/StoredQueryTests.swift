@@ -81,7 +81,7 @@ import Testing
         }
         let hinted = Self.post(
             "/v1/subscriptions", "\"name\":\"b\",\"q\":\"not found\"", to: &gateway)
-        #expect(Self.refusal(hinted) == nil)
+        #expect(Self.refusal(hinted) != nil)
     }
 
     @Test func `updates that were planned from the same row keep each other's conditions`() throws {

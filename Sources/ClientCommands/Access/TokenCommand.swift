@@ -80,11 +80,6 @@ package enum TokenCommand {
                 "token \(id) has all permissions (`*`) and administers the cluster; use "
                     + "--permission to grant fewer\n")
         }
-        if arguments.value("kind") == "admin", arguments.value("reach") == "own" {
-            Warnings.print(
-                "warning: --reach own has no effect with --kind admin: token \(id) reaches all "
-                    + "applications. To limit it to one, revoke it and create one without --kind")
-        }
         if arguments.value("kind") != "admin" { warnOfUnusable(arguments.all("permission")) }
         return .done
     }
@@ -212,7 +207,7 @@ package enum TokenCommand {
         object.member("kind", kind, to: &body)
         if let application { object.member("application", application, to: &body) }
         if let name = arguments.value("name") { object.member("name", name, to: &body) }
-        if let text = arguments.time("expires", looksAhead: true) {
+        if let text = try arguments.time("expires", looksAhead: true) {
             guard !text.isEmpty else { throw UsageError("--expires takes a time, or such as 90d") }
             object.member("expires_at", text, to: &body)
         }

@@ -129,23 +129,14 @@ extension TimeConventions.DateOrder {
 enum ServerZone {
     static func stated(_ name: String) throws -> ZoneRules { try DueTimesCommand.zone(named: name) }
 
-    /// nil if this machine does not know it, and for UTC: it is every application's default, and
-    /// says no more than the log's offsets.
+    /// nil if this machine does not know it, and for UTC, which says no more than the log's offsets.
     static func likely(_ name: String) -> ZoneRules? {
-        name == "UTC" ? nil : rules(at: "\(ZoneDatabase.standardPath)/\(name)")
+        EventTimes.zone(named: name).flatMap(unlessUTC)
     }
 
-    /// That of `TZ`, else of /etc/localtime.
-    static var ofMachine: ZoneRules? {
-        guard let variable = Environment.value("TZ") else { return rules(at: "/etc/localtime") }
-        let name = String(variable.drop { $0 == ":" })
-        return name.hasPrefix("/") ? rules(at: name) : likely(name)
-    }
+    static var ofMachine: ZoneRules? { unlessUTC(ZoneDatabase.machineRules) }
 
-    private static func rules(at path: String) -> ZoneRules? {
-        guard let file = try? SmallFile.read(path, limit: ZoneFile.byteLimit),
-            let rules = try? ZoneFile.rules(file.span)
-        else { return nil }
+    private static func unlessUTC(_ rules: ZoneRules) -> ZoneRules? {
         let now: ZoneRules.Period = rules.period(at: Int(Clock.wallMicroseconds() / 1_000_000))
         return now.offset == 0 && now.end == .max ? nil : rules
     }

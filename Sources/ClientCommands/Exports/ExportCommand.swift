@@ -78,7 +78,6 @@ package enum ExportCommand {
         let wait =
             try arguments.waitSeconds()
             ?? (query.isComplete ? completeWaitSeconds : Patience.standardSeconds)
-        arguments.warnOfEmptyPeriod()
         let isTar: Bool =
             arguments.value("format").map { $0 == "tar" } ?? path?.hasSuffix(".tar") ?? false
         let includesOutcome: Bool = try wantsOutcome(arguments, isTar: isTar || query.isComplete)
@@ -124,7 +123,6 @@ package enum ExportCommand {
             includesRemoved: query.includesRemoved, includesOutcome: includesOutcome,
             hasClosingRow: hasClosingRow)
         let client = try HTTPClient(arguments)
-        TypedTimeNote.print(arguments, client)
         var run = ReplayRun(
             client: client, query: query, output: files,
             patience: Patience(seconds: wait))

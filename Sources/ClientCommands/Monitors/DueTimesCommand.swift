@@ -21,9 +21,9 @@ enum DueTimesCommand {
                 """,
             flags: [
                 .value(
-                    "time-zone", "ZONE", "the zone of CRON, such as Europe/Vienna (default: UTC)"),
-                .value(
-                    "after", "TIME", "start after this time, with Z or an offset (default: now)"),
+                    "time-zone", "ZONE",
+                    "the zone of CRON, such as Europe/Vienna (default: this machine's)"),
+                .value("after", "TIME", "start after this time (default: now)"),
                 .value("count", "N", "how many due times to print (default: 5)"),
             ],
             examples: [
@@ -39,7 +39,7 @@ enum DueTimesCommand {
             throw CommandFailure(.usage, error.message)
         }
         let count: UInt64 = try arguments.number("count", in: 1...countLimit) ?? 5
-        let zone: ZoneRules = try zone(named: arguments.value("time-zone") ?? "UTC")
+        let zone = try arguments.value("time-zone").map(zone(named:)) ?? ZoneDatabase.machineRules
         var time: Timestamp = try start(arguments.time("after", looksAhead: true))
         for _ in 0..<count {
             guard let due = expression.firstDue(after: time, in: zone) else {
@@ -71,10 +71,8 @@ enum DueTimesCommand {
 
     private static func start(_ text: String?) throws(CommandFailure) -> Timestamp {
         guard let text else { return Timestamp.now }
-        guard let time = ExactTime.timestamp(Array(text.utf8)) else {
-            throw CommandFailure(
-                .usage,
-                "--after needs a time with Z or an offset, such as 2027-03-28T00:00:00+01:00")
+        guard let time = EventTimes.moment(text) else {
+            throw CommandFailure(.usage, "--after needs a time, such as '2027-03-28 00:00'")
         }
         return time
     }

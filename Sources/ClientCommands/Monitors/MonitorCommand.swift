@@ -81,6 +81,7 @@ package enum MonitorCommand {
     ]
 
     private static func create(_ arguments: Arguments) throws -> ExitCode {
+        let arguments = try arguments.withCronZone()
         try MonitorFlags.requireKinds(arguments)
         let body: [UInt8] = try MonitorFlags.body(name: arguments.positional[0], arguments) ?? []
         var created: JSONAnswer?
@@ -95,6 +96,7 @@ package enum MonitorCommand {
     }
 
     private static func update(_ arguments: Arguments) throws -> ExitCode {
+        let arguments = try arguments.withCronZone(ofMonitorAt: try path(arguments))
         try MonitorFlags.requireKinds(arguments)
         guard let body = try MonitorFlags.body(name: nil, arguments) else {
             throw UsageError("nothing to change: give a setting, or --clear")
@@ -115,6 +117,7 @@ package enum MonitorCommand {
     }
 
     private static func preview(_ arguments: Arguments) throws -> ExitCode {
+        let arguments = try arguments.withCronZone()
         let name: String = arguments.positional.first ?? "preview"
         try MonitorFlags.requireKinds(arguments)
         let body: [UInt8] = try MonitorFlags.body(name: name, arguments) ?? []

@@ -34,7 +34,7 @@ enum MonitorFlags {
             .value("cron", "EXPRESSION", "when runs are due, such as '30 2 * * 1-5'")),
         Setting(
             "time_zone", .text,
-            .value("time-zone", "ZONE", "zone of --cron (default: the application's, or UTC)")),
+            .value("time-zone", "ZONE", "zone of --cron (default: this machine's)")),
         Setting(
             "interval_seconds", .duration,
             .value("every", "DURATION", "a run is due this long after the previous one")),
@@ -157,8 +157,9 @@ enum MonitorFlags {
         guard !value.allSatisfy(\.isWhitespace) else { throw UsageError("--\(flag) is blank") }
         switch setting.kind {
         case .text: JSONWriter.append(value, to: &output)
-        // An older gateway reads fewer spellings of durations.
-        case .query: JSONWriter.append(EventQuery.portable(value), to: &output)
+        case .query:
+            let query = try TypedTimes(arguments).query(value, in: flag, isStored: true)
+            JSONWriter.append(query, to: &output)
         case .toggle: JSONWriter.append(value == "true", to: &output)
         case .duration:
             JSONWriter.append(try arguments.seconds(flag) ?? 0, to: &output)

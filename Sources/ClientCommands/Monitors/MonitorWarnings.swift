@@ -20,9 +20,6 @@ struct MonitorWarnings {
     /// `monitor` is what the gateway made of the definition.
     func print(ofNew monitor: JSONAnswer, definition: [UInt8]) {
         printTargets()
-        if arguments.value("time-zone") == nil, ServerZone.ofMachine != nil {
-            printZones(of: monitor)
-        }
         if arguments.value("per") == nil, monitor.text("per", monitor.document.root) == "all" {
             Warnings.print(
                 "warning: if the query matches several scripts, a good run of one hides another's "
@@ -95,29 +92,6 @@ struct MonitorWarnings {
             else { continue }
             Warnings.print(Printable.text("warning: the monitor \(name) now watches \(watches)"))
         }
-    }
-
-    /// Names what is judged in UTC, for a host that is in another zone.
-    private func printZones(of monitor: JSONAnswer) {
-        let (root, warning) = (monitor.document.root, "on UTC, and this host is not: run `daybook")
-        if monitor.text("time_zone_in_effect", root) == "UTC" {
-            Warnings.print(
-                "warning: the schedule is \(warning) monitor update \(monitor.text("name", root)) --time-zone ZONE`"
-            )
-        }
-        guard monitor.isTrue("observed_schedule", root) else { return }
-        var slugs: [String] = []
-        try? DirectoryCall.pages("applications", arguments) { page, rows in
-            slugs += rows.filter { page.text("time_zone", $0) == "UTC" }.map {
-                page.text("slug", $0)
-            }
-        }
-        guard !slugs.isEmpty else { return }
-        Warnings.print(
-            Printable.text(
-                "warning: the jobs of \(slugs.joined(separator: ", ")) are \(warning) application update "
-                    + "\(slugs.count == 1 ? slugs[0] : "SLUG") --time-zone ZONE`, or clock changes can cause false alarms"
-            ))
     }
 
     private func printTargets() {

@@ -16,12 +16,12 @@ enum MuteCommand {
             """,
         flags: Flag.connection + [
             .value("for", "DURATION", "how long, such as 2h or 7d; with --cron, each time"),
-            .value("until", "TIME", "a time with its offset, such as 2027-01-04T08:00:00+01:00"),
+            .value("until", "TIME", "when it ends, such as '2027-01-04 08:00' or tomorrow"),
             .value("from", "TIME", "when it begins (default: now)"),
             .value("host", "NAME", "only the messages about this host"),
             .value("script", "NAME", "only the messages about this script"),
             .value("cron", "EXPRESSION", "begin again at these times, such as '0 2 * * 0'"),
-            .value("time-zone", "ZONE", "zone of --cron (default: the monitor's, or UTC)"),
+            .value("time-zone", "ZONE", "zone of --cron (default: the monitor's, or this machine's)"),
             .json,
         ],
         examples: [
@@ -40,15 +40,16 @@ enum MuteCommand {
         run: runUnmute)
 
     private static func runMute(_ arguments: Arguments) throws -> ExitCode {
+        let arguments = try arguments.withCronZone(ofMonitorAt: try MonitorCommand.path(arguments))
         let given: [(StaticString, String?)] = [
             ("host_name", arguments.value("host")), ("script_name", arguments.value("script")),
-            ("from", arguments.time("from", looksAhead: true)), ("cron", arguments.value("cron")),
-            ("time_zone", arguments.value("time-zone")),
+            ("from", try arguments.time("from", looksAhead: true)),
+            ("cron", arguments.value("cron")), ("time_zone", arguments.value("time-zone")),
         ]
         var members = given.compactMap { name, value in value.map { (name, $0) } }
         let repeats = arguments.value("cron") != nil
         let (seconds, until) = (
-            try arguments.seconds("for"), arguments.time("until", looksAhead: true)
+            try arguments.seconds("for"), try arguments.time("until", looksAhead: true)
         )
         if repeats, seconds == nil { throw UsageError("--cron needs --for DURATION") }
         guard repeats || (seconds == nil) != (until == nil) else {

@@ -64,7 +64,6 @@ package enum ReplayCommand {
         let subscription = arguments.value("subscription")
         if subscription != nil { try SubscriptionReplay.validate(arguments) }
         let query = try ReplayQuery(arguments, takesTime: true)
-        arguments.warnOfEmptyPeriod()
         let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let log: LogName? = try arguments.value("log").map { text throws(UsageError) in
             guard let name = LogName(text) else {
@@ -73,7 +72,6 @@ package enum ReplayCommand {
             return name
         }
         let client = try HTTPClient(arguments)
-        TypedTimeNote.print(arguments, client)
         client.log = log
         let output =
             try arguments.value("out").map { path throws(SystemError) in
@@ -170,8 +168,8 @@ struct ReplayQuery: Sendable {
         until = try arguments.number("until", in: 0...(.max - 1))
         newest = try arguments.number("newest", in: 0...UInt64(UInt32.max))
         uniqueID = arguments.value("unique-id")
-        text = arguments.query ?? ""
-        queryTime = arguments.time("query-time")
+        text = try arguments.query() ?? ""
+        queryTime = try arguments.time("query-time")
         resource = arguments.value("resource")
         revisions = arguments.value("revisions")
         asOf = try arguments.asOf()
@@ -182,12 +180,10 @@ struct ReplayQuery: Sendable {
         if let resource, !resources.contains(resource) {
             throw UsageError("--resource must be one of \(resources.joined(separator: ", "))")
         }
-        let times = ["since", "until"].compactMap { end in
-            arguments.value("recorded-\(end)").map {
-                Arguments.resolve(filter: "recorded_\(end):\($0)")
-            }
+        let times = try ["since", "until"].map { end throws(UsageError) in
+            try arguments.time("recorded-\(end)").map { "recorded_\(end):\($0)" }
         }
-        for text in try arguments.filters() + times {
+        for text in try arguments.filters() + times.compactMap(\.self) {
             let filter = try FilterArgument(text)
             guard !conditions.contains(where: { $0.name == filter.name }) else {
                 throw UsageError(
@@ -270,7 +266,6 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     /// Whether the closing row has arrived.
     private var isWhole = false
     private(set) var hasRows: Bool = false
-    private var hasWarned: Bool = false
     private var warnings = Warnings()
     private var damage: DamageWatch = .init()
 
@@ -326,6 +321,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             try keepQueryTime(of: head)
             // After a reconnect, a relative time would mean a later sequence.
             query.from = query.from ?? head.value("daybook-from").flatMap { UInt64($0) }
+            try refuseStartBeyondEnd(head)
             if query.wantsRemovals { try confirmRemovals(head) }
             hasBegun = true
             if head.value("daybook-closing-row") != nil { hasClosingRow = true }
@@ -333,7 +329,6 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 query.until = until
                 output.expect(until: until)
             }
-            warnIfBeyondEnd(head)
             if !query.isExport { warnOfMissing(head) }
             if let log = client.log, LogName(head) == nil {
                 warnings.printOnce(
@@ -452,14 +447,13 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         for warning in missing.subtracting(.expired).warnings { warnings.printOnce(warning) }
     }
 
-    private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {
-        guard !hasWarned, let from = query.from,
-            let end = head.value("daybook-end").flatMap({ UInt64($0) })
-        else { return }
-        hasWarned = true
-        StandardStream.error.write(
-            "warning: --from \(from) is beyond the end of the log, whose next sequence is \(end). "
-                + "If the log was restored, new events are skipped\n")
+    /// Such a position is a mistake or belongs to another log, and would skip the next events.
+    private func refuseStartBeyondEnd(_ head: HTTPResponseHead) throws(CommandFailure) {
+        guard let from = query.from, let end = head.value("daybook-end") else { return }
+        throw CommandFailure(
+            .refused,
+            "--from \(from) is beyond the end of the log, whose next sequence is \(end). "
+                + "Was the log restored? A date is written as 2026-03-01")
     }
 
     private func otherLogFailure(_ refusal: ServiceRefusal) -> CommandFailure {

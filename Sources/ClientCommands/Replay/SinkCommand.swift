@@ -94,7 +94,6 @@ package enum SinkCommand {
         let client = try HTTPClient(arguments)
         if arguments.value("query") != nil { try require(.v4, for: "--query", client) }
         if arguments.isSet("removals") { try require(.v6, for: "--removals", client) }
-        TypedTimeNote.print(arguments, client)
         let request = IdempotentRequest.post("/v1/sinks" + strictness(arguments), body)
         let sink = try JSONAnswer(try client.answer(to: request))
         StandardStream.output.write(
@@ -108,7 +107,7 @@ package enum SinkCommand {
     static func append(
         selectionOf arguments: Arguments, _ object: inout JSONObjectWriter, to body: inout [UInt8]
     ) throws(UsageError) {
-        object.member("filters", arguments.all("filter"), to: &body)
+        object.member("filters", try arguments.filters(), to: &body)
         if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
         if let query = try query(arguments) { object.member("q", query, to: &body) }
         if let from = try arguments.start() { object.member("from", from, to: &body) }
@@ -131,12 +130,9 @@ package enum SinkCommand {
 
     /// A blank query, as from an unset variable of a script, would deliver every event.
     static func query(_ arguments: Arguments) throws(UsageError) -> String? {
-        guard let query = arguments.query else { return nil }
+        guard let query = try arguments.query(isStored: true) else { return nil }
         guard !query.allSatisfy(\.isWhitespace) else {
             throw UsageError("--query is blank, and would match every event")
-        }
-        if let hint = (try? TypedQuery(query, now: nil, times: TimeReading()))?.hint {
-            Warnings.print("hint: \(hint)")
         }
         return query
     }

@@ -76,7 +76,7 @@ package enum SinkRepairCommand {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         if let address = arguments.value("address") { object.member("address", address, to: &body) }
-        let filters: [String] = arguments.all("filter")
+        let filters: [String] = try arguments.filters()
         if try isChanged("filter", isGiven: !filters.isEmpty, arguments) {
             object.member("filters", filters, to: &body)
         }
@@ -134,7 +134,6 @@ package enum SinkRepairCommand {
         // Gateways of release 0.2.0 would ignore `from` and resume. They lack this route.
         let client = try HTTPClient(arguments)
         _ = try client.answer(to: HTTPRequest(target: target(arguments, "skipped")))
-        TypedTimeNote.print(arguments, client)
         return try send(
             "POST", target(arguments, "resume?from=\(PercentEncoding.encode(from))"), arguments)
     }

@@ -63,7 +63,6 @@ package enum SubscriptionCommand {
         try SinkCommand.append(selectionOf: arguments, &object, to: &body)
         if arguments.isSet("removals") { object.member("removals", true, to: &body) }
         object.close(to: &body)
-        TypedTimeNote.print(arguments, try HTTPClient(arguments))
         let request = IdempotentRequest.post(
             "/v1/subscriptions" + SinkCommand.strictness(arguments), body)
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
@@ -83,7 +82,6 @@ package enum SubscriptionCommand {
         object.member("from", from, to: &body)
         object.member("dry_run", arguments.isSet("dry-run"), to: &body)
         object.close(to: &body)
-        TypedTimeNote.print(arguments, try HTTPClient(arguments))
         let name = arguments.positional[0]
         var path = "/v1/subscriptions/\(PercentEncoding.encode(name))/reset"
         do {

@@ -68,14 +68,13 @@ enum CaseHoldCommand {
         var members: [(StaticString, String)] = [("name", name), ("reason", reason)]
         for (flag, member) in conditions {
             let isTime = flag.form == .value("TIME")
-            guard let value = isTime ? arguments.time(flag.name) : arguments.value(flag.name) else {
-                continue
-            }
+            guard let value = try isTime ? arguments.time(flag.name) : arguments.value(flag.name)
+            else { continue }
             guard !value.isEmpty else { throw UsageError("--\(flag.name) is empty") }
             guard arguments.overridden[flag.name] == nil else {
                 throw UsageError("--\(flag.name) takes one value: add a hold for each")
             }
-            members.append((member, isTime ? Arguments.firstDay(ifMonth: value) : value))
+            members.append((member, value))
         }
         let client = try HTTPClient(arguments)
         let hasStartTimes = arguments.value("since") != nil || arguments.value("before") != nil

@@ -276,7 +276,6 @@ package enum EraseCommand {
         }
         if !isTrial { try ErasureReceipt.validate(path: arguments.value("receipt")) }
         let client = try HTTPClient(arguments)
-        TypedTimeNote.print(arguments, client)
         let search = try ErasureSelection(arguments, client)
         if !isTrial, StandardStream.output.isTerminal, !arguments.isSet("json"),
             search.isQuoted(in: reason)

@@ -25,9 +25,11 @@ struct ErasureSelection {
         replay.text = ""
         let hasConditions: Bool = !replay.conditions.isEmpty
         replay.conditions.append(("purpose", "erasure"))
-        let query: String? = arguments.value("query")
+        let query: String? = try arguments.query()
         listing = query == nil || hasConditions ? replay : nil
-        let filters = try arguments.givenFilters.map { try Self.understand($0, client) }
+        let filters = try zip(arguments.givenFilters, arguments.filters()).map {
+            try Self.understand($0, sent: $1, client)
+        }
         matches = try query.map { try QueryMatches($0, client) }
         term = arguments.value("search")
         texts = Self.texts(arguments)
@@ -56,8 +58,8 @@ struct ErasureSelection {
             "--filter \(filter) spares nothing, because no event has exactly that name, in that case"
     }
 
-    /// A time is read in the zone of the token's application, which only the gateway knows.
-    private static func understand(_ given: GivenFilter, _ client: HTTPClient) throws -> String {
+    /// A filter of times as a term of a query. `sent` is the filter with its time as a moment.
+    private static func understand(_ given: GivenFilter, sent: String, _ client: HTTPClient) throws -> String {
         let filter: String = given.filter
         guard let (condition, value) = EventCondition.named(in: filter), let value else {
             return filter
@@ -70,7 +72,7 @@ struct ErasureSelection {
             let name: String = given.flag == "filter" ? "filter \(condition.name)" : given.flag
             throw UsageError("--\(name): \(reason)")
         }
-        let time = Arguments.resolve(filter: filter).drop { $0 != ":" }.dropFirst()
+        let time = sent.drop { $0 != ":" }.dropFirst()
         let term = "\(condition.name):\(EventQuery.quote(String(time)))"
         let request = IdempotentRequest.post("/v1/erasures/plan", [("q", term)])
         // Older gateways cannot tell. Any other failure recurs when the events are listed.

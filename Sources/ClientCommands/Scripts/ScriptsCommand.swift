@@ -107,9 +107,10 @@ package enum ScriptsCommand {
                     + "run `daybook doctor`")
         } else if !response.isTrue("complete", root) {
             Warnings.print(
-                "warning: this is incomplete, so figures and problems may be wrong: there was too "
+                "this is incomplete, so figures and problems may be wrong: there was too "
                     + "much to read, or the server does not know an application's time zone"
             )
+            return .refused
         }
         return .done
     }

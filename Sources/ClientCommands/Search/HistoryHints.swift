@@ -14,17 +14,12 @@ struct HistoryHints {
 
     init(_ arguments: Arguments) {
         self.arguments = arguments
-        query = try? TypedQuery(arguments.query ?? "", now: .now, times: TimeReading()).query
+        query = try? TypedQuery(arguments.value("query") ?? "", now: .now, times: TimeReading()).query
     }
 
     /// Prints the hints for a search or report.
     func print(isResultEmpty: Bool) {
         printMomentHints(isResultEmpty: isResultEmpty)
-        if arguments.value("written-by") != nil, arguments.value("revisions") == nil {
-            Warnings.print(
-                "hint: this leaves out events that somebody else changed later. For all that the "
-                    + "token wrote, use `daybook search --written-by ID --revisions any`")
-        }
         guard arguments.value("as-of") == nil, isOfCurrentRevisions, endsAtRecordingTime else {
             return
         }
@@ -71,7 +66,9 @@ struct HistoryHints {
     }
 
     private var terms: [QueryTerm] { query?.expression.terms ?? [] }
-    private var isOfCurrentRevisions: Bool { arguments.value("revisions") != "any" }
+    private var isOfCurrentRevisions: Bool {
+        arguments.value("revisions").map { $0 != "any" } ?? (arguments.value("written-by") == nil)
+    }
 
     private var selectsState: Bool {
         arguments.all("filter").contains { $0 == "running" || $0.hasPrefix("outcome:") }

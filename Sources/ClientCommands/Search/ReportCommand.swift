@@ -24,7 +24,7 @@ package enum ReportCommand {
                 .value("limit", "N", "number of rows (default: 20; all for minutes to months)"),
                 .value(
                     "time-zone", "ZONE",
-                    "time zone of the times you give and see (default: the application's)"),
+                    "time zone of the times you give and see (default: this machine's)"),
                 .toggle("empty-buckets", "also list minutes to months without events"),
                 .toggle("no-percentiles", "leave MEDIAN and P95 empty, which is faster"),
                 .skipDamaged, .json,
@@ -73,34 +73,39 @@ package enum ReportCommand {
             throw UsageError("--empty-buckets needs minutes, hours, days, weeks or months")
         }
         let client = try HTTPClient(arguments)
-        TypedTimeNote.print(arguments, client)
         let answer: JSONAnswer = try client.report(try request(kind, arguments))
+        let data = try DirectoryCall.data(answer)
+        if arguments.value("written-by") != nil {
+            Warnings.print(
+                "hint: this leaves out events that somebody else changed later. For all that the "
+                    + "token wrote, use `daybook search --written-by ID`")
+        }
         guard !arguments.isSet("json") else {
             try printJSON(answer, arguments)
             HistoryHints(arguments).print(isResultEmpty: false)
-            return .done
+            return exitCode(of: answer, data)
         }
-        let data = try DirectoryCall.data(answer)
         try printRows(kind, answer, data, arguments)
-        // Beside older nodes a newer gateway refuses the parameter; an older one ignores it.
-        if arguments.isSet("empty-buckets"), answer.member("failed", data) == nil {
-            StandardStream.error.write(
-                "the gateway runs an older release, which does not list empty buckets\n")
-        }
         HistoryHints(arguments).print(isResultEmpty: answer.text("count", data) == "0")
         if answer.text("count", data) == "0" { arguments.warnOfUnknownApplications() }
         MissingWarning(answer, data).print()
-        if answer.member("too_many_values", data) != nil {
-            StandardStream.error.write(
-                "this list may lack frequent values: there are too many distinct ones to count. "
-                    + "Narrow it with --query or --since\n")
-        }
+        return exitCode(of: answer, data)
+    }
+
+    /// An incomplete report fails, and says why.
+    private static func exitCode(of answer: JSONAnswer, _ data: Int) -> ExitCode {
         if answer.member("searched", data) != nil {
-            StandardStream.error.write(
+            Warnings.print(
                 "the report is incomplete: it timed out after a minute. Narrow it, for example "
-                    + "with --filter recorded_since:TIME\n")
+                    + "with --filter recorded_since:TIME")
+        } else if answer.member("too_many_values", data) != nil {
+            Warnings.print(
+                "this list may lack frequent values: there are too many distinct ones to count. "
+                    + "Narrow it with --query or --since")
+        } else {
+            return .done
         }
-        return .done
+        return .refused
     }
 
     /// Prints the response without the buckets that --limit leaves out; the gateway sends them all.
@@ -157,12 +162,11 @@ package enum ReportCommand {
         let limit = try arguments.number("limit", in: 1...1_000) ?? 20
         object.member("page.size", limit, to: &body)
         if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
-        let query: String = arguments.query ?? ""
+        let query: String = try arguments.query() ?? ""
         if !query.isEmpty { object.member("q", query, to: &body) }
-        if let zone = arguments.value("time-zone") {
-            object.member("time_zone", zone, to: &body)
-            object.member("filters_in_time_zone", true, to: &body)
-        }
+        let zone = arguments.value("time-zone") ?? ZoneDatabase.machineZone
+        object.member("time_zone", zone, to: &body)
+        object.member("filters_in_time_zone", true, to: &body)
         if arguments.isSet("skip-damaged") { object.member("skip_damaged", true, to: &body) }
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
         if arguments.isSet("no-percentiles") { object.member("percentiles", false, to: &body) }

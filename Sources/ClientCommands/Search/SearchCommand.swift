@@ -23,7 +23,8 @@ package enum SearchCommand {
                 .asOf, .writtenBy,
                 .value(
                     "revisions", "WHICH",
-                    "newest (default), or any: list each revision that matches, also earlier ones"
+                    "newest, or any: list each revision that matches, also earlier ones (default: "
+                        + "newest; any with --written-by)"
                 ).withoutVariable,
                 .value("limit", "N", "show at most N events, 0 for all (default: 50)"),
                 .toggle("count", "print only the number of matches"), .json,
@@ -57,7 +58,6 @@ package enum SearchCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let query = try SearchQuery(arguments)
         let client = try HTTPClient(arguments)
-        TypedTimeNote.print(arguments, client)
         guard arguments.isSet("count") else { return try list(query, client, arguments) }
         return try SlowReportNotice.during(client, mayDraw: false) {
             try count(query, client, arguments)
@@ -77,7 +77,6 @@ package enum SearchCommand {
         }
         history.suggestEarlierRevisions()
         arguments.warnOfUnknownApplications()
-        arguments.warnOfEmptyPeriod()
     }
 
     /// `script:"Stock sync"` for `script:Stock sync`; nil if the query has any other form.
@@ -158,7 +157,7 @@ package enum SearchCommand {
                 "there may be more: show all with --limit 0, or go on with --after \(after)\n")
             // The cursor belongs to these times, which the next command would compute anew.
             for (given, sent) in zip(arguments.givenFilters, query.filters)
-            where given.filter != sent {
+            where given.isRelative && given.filter != sent {
                 StandardStream.error.write(
                     "  and with --\(given.flag) \(given.value(in: sent)) in place of \(given.value)\n"
                 )
@@ -289,12 +288,12 @@ struct SearchQuery: Equatable, Sendable {
 
     init(_ arguments: Arguments) throws(UsageError) {
         term = arguments.positional.first
-        query = arguments.query ?? ""
+        query = try arguments.query() ?? ""
         attributes = arguments.all("attribute")
         filters = try arguments.filters()
         asOf = try arguments.asOf()
         writtenBy = try arguments.writtenBy()
-        let revisions = arguments.value("revisions") ?? "newest"
+        let revisions = arguments.value("revisions") ?? (writtenBy == nil ? "newest" : "any")
         includesEarlier = revisions == "any"
         guard includesEarlier || revisions == "newest" else {
             throw UsageError("--revisions must be newest or any, not \"\(revisions)\"")

@@ -16,15 +16,14 @@ extension Flag {
         ).withoutVariable,
         .value(
             "before", "TIME",
-            "only events that started before TIME. Dates are in UTC, unless your token belongs to "
-                + "an application with another time zone"
+            "only events that started before TIME. Dates are in this machine's time zone"
         ).withoutVariable,
     ]
 
     static let asOf: Flag = .value(
         "as-of", "TIME",
-        "events as Daybook knew them at TIME, in the zone of --before. A date means its end; a number "
-            + "is a sequence, as in `daybook history`"
+        "events as Daybook knew them at TIME. A date means its end; a number is a "
+            + "sequence, as in `daybook history`"
     ).withoutVariable
 
     /// `--from`, for a reader's first revision.
@@ -53,6 +52,9 @@ struct GivenFilter {
     /// The condition as `--filter` would take it.
     let filter: String
 
+    /// Whether it means another moment at each run.
+    var isRelative: Bool { RelativeTime(String(filter.drop { $0 != ":" }.dropFirst())) != nil }
+
     /// The flag's value, with a relative time as the moment that `resolved` has.
     func value(in resolved: String) -> String {
         flag == "filter" ? resolved : String(resolved.drop { $0 != ":" }.dropFirst())
@@ -60,51 +62,50 @@ struct GivenFilter {
 }
 
 extension Arguments {
-    /// `--since` and `--before` are the filters on the start time, which gateways of all releases know.
+    /// `--since` and `--before` are the filters on the start time.
     var givenFilters: [GivenFilter] {
         all("filter").map { GivenFilter(flag: "filter", value: $0, filter: $0) }
             + [("since", "since"), ("before", "until_time")].compactMap { flag, name in
-                value(flag).map {
-                    GivenFilter(
-                        flag: flag, value: $0, filter: "\(name):\(Self.firstDay(ifMonth: $0))")
-                }
+                value(flag).map { GivenFilter(flag: flag, value: $0, filter: "\(name):\($0)") }
             }
     }
 
-    /// `2026-03-01` for `2026-03`; any other text as it is.
-    static func firstDay(ifMonth text: String) -> String {
-        let parts: [Substring] = text.split(separator: "-", omittingEmptySubsequences: false)
-        let isMonth: Bool = parts.map(\.count) == [4, 2] && parts.joined().allSatisfy(\.isNumber)
-        return isMonth ? text + "-01" : text
-    }
-
-    /// The filters to send, with the time or date that a relative time stands for.
+    /// The filters to send, with their times as moments.
     func filters() throws(UsageError) -> [String] {
         for flag in ["since", "before"] where value(flag)?.allSatisfy(\.isWhitespace) == true {
             throw UsageError("--\(flag) is empty: give a time, such as 2026-03-01 or yesterday")
         }
-        return givenFilters.map { Self.resolve(filter: $0.filter) }
+        if let since = value("since"), since == value("before") {
+            throw UsageError(
+                "--since and --before are the same, so the period is empty. For one day, "
+                    + "give the next day as --before")
+        }
+        let times = TypedTimes(self)
+        return try givenFilters.map { given throws(UsageError) in
+            try times.filter(given.filter, in: given.flag)
+        }
     }
 
-    func asOf() throws(UsageError) -> String? { try moment("as-of") }
+    func asOf() throws(UsageError) -> String? {
+        guard let text = try moment("as-of") else { return nil }
+        return try TypedTimes(self).end(of: text, in: "as-of")
+    }
 
     /// The value of `--from`: a sequence of at most `limit`, or a time.
     func start(limit: UInt64 = .max >> 2) throws(UsageError) -> String? {
         guard let text = try moment("from") else { return nil }
         let isNumber = text.dropFirst(text.hasPrefix("+") ? 1 : 0).allSatisfy(\.isNumber)
-        return isNumber ? try number("from", in: 0...limit).map { "\($0)" } : text
+        guard isNumber else { return try TypedTimes(self).start(text, in: "from") }
+        return try number("from", in: 0...limit).map { "\($0)" }
     }
 
-    /// A time or a sequence. A day such as `yesterday` becomes a date of this machine's calendar.
+    /// A time or a sequence, as it was typed.
     private func moment(_ flag: String) throws(UsageError) -> String? {
         guard let text = value(flag) else { return nil }
         guard !text.allSatisfy(\.isWhitespace) else {
             throw UsageError("--\(flag) is empty: give a time, such as 2026-03-01, or a sequence")
         }
-        guard let time = RelativeTime(text), case .day = time else { return text }
-        let now = Timestamp.now
-        let offset = Clock.secondsAheadOfUTC(at: now.microseconds)
-        return time.text(now: now, secondsAhead: offset) ?? text
+        return text
     }
 
     /// The id in `--written-by`, which may also be a whole token. Its secret is never sent or printed.
@@ -125,14 +126,6 @@ extension Arguments {
         throw UsageError(
             "\(what) goes by when events were recorded, and --\(flag) by when they started: use "
                 + alternative)
-    }
-
-    /// Warns if no event can lie between `--since` and `--before`.
-    func warnOfEmptyPeriod() {
-        guard let since = value("since"), since == value("before") else { return }
-        Warnings.print(
-            "warning: --since and --before are the same, so the period is empty. For one day, "
-                + "give the next day as --before")
     }
 
     /// After an empty result: names the applications in the selection that do not exist.

@@ -10,12 +10,11 @@ package final class ClusterNotice: Sendable {
 
     package init(isDestructive: Bool = false) { self.isDestructive = isDestructive }
 
-    /// Throws if a destructive command's cluster is ambiguous or cannot be reached.
+    /// Throws if the cluster is ambiguous, or if that of a destructive command cannot be reached.
     package func printOnce(for client: HTTPClient, _ gateways: Gateways) throws {
         guard !isPrinted.exchange(true, ordering: .relaxed) else { return }
         if let ambiguity = gateways.ambiguity {
-            guard !isDestructive else { throw UsageError("\(ambiguity): choose with --as or --to") }
-            Self.print("warning: \(ambiguity); using DAYBOOK_AS")
+            throw UsageError("\(ambiguity): choose with --as or --to")
         }
         guard isDestructive else { return }
         var log: LogName?

@@ -156,7 +156,7 @@ extension HTTPConnection {
 
     /// The headers of `appendNames` that a page may want to read.
     private static let connectionHeaders: String =
-        "Date, Daybook-Log, X-Request-Id, traceparent, Preference-Applied, Daybook-Ignored-Parameters"
+        "Date, Daybook-Log, X-Request-Id, traceparent, Preference-Applied, Daybook-Ignored-Parameters, Daybook-Times-Read"
 
     /// When it was made, the headers by which it is found again in logs, and whose pages may read it.
     private mutating func appendNames(
@@ -171,6 +171,9 @@ extension HTTPConnection {
         }
         if !handling.ignoredParameters.isEmpty {
             appendHeader("Daybook-Ignored-Parameters", handling.ignoredParameters, now: now)
+        }
+        if !handling.timesRead.isEmpty {
+            appendHeader("Daybook-Times-Read", handling.timesRead, now: now)
         }
         if let allowedOrigin {
             appendHeader("Access-Control-Allow-Origin", allowedOrigin, now: now)

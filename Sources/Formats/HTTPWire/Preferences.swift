@@ -49,6 +49,8 @@ package struct RequestHandling: Equatable, Sendable {
     package var isStrict: Bool = false
     /// The value of `Daybook-Ignored-Parameters`, in visible ASCII; empty for no such header.
     package var ignoredParameters: String = ""
+    /// The value of `Daybook-Times-Read`; empty for no such header.
+    package var timesRead: String = ""
 
     package init() {}
 }

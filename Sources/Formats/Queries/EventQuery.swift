@@ -9,6 +9,8 @@ package struct EventQuery: Equatable, Sendable {
     package let hasRelativeTime: Bool
     /// Why one of its times may be another than was meant.
     package let ambiguity: String?
+    /// The times that depend on the zone, in the order of the text.
+    package let localTimes: [LocalTime]
 
     /// Without `now`, a relative time is an error.
     package init(parsing text: String, now: Timestamp?, times: TimeReading) throws(QueryError) {
@@ -17,7 +19,7 @@ package struct EventQuery: Equatable, Sendable {
         var parser = QueryParser(scanner, ranges: RangeParser(now: now, times: times))
         expression = scanner.isAtEnd ? .all([]) : try parser.query()
         hasRelativeTime = parser.ranges.hasRelativeTime
-        ambiguity = parser.ranges.ambiguity
+        (ambiguity, localTimes) = (parser.ranges.ambiguity, parser.ranges.localTimes)
     }
 
     /// The same query with its durations as release 0.3.0 spells them. An invalid one is unchanged.

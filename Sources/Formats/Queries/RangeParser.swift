@@ -7,6 +7,7 @@ struct RangeParser {
     private let times: TimeReading
     private(set) var hasRelativeTime: Bool = false
     private(set) var ambiguity: String?
+    private(set) var localTimes: [LocalTime] = []
     /// The values that release 0.3.0 does not read, each with a spelling that it does.
     private(set) var respellings: [(value: QueryScanner.Value, text: String)] = []
 
@@ -31,27 +32,31 @@ struct RangeParser {
         let text = Array(try date(of: value).utf8)
         ambiguity = ambiguity ?? EventQuery.ambiguity(ofTime: value.text)
         let first: Int64
+        var isLocal = false
 
         if text.first == UInt8(ascii: "-") {
             let length = try microseconds(value, sign: "-")
             first = try relativeBase(value).advanced(byMicroseconds: -Int(length)).microseconds
         } else {
             do throws(TimeDefect) {
-                first = try times.moment(try WrittenTime(text.span, 0..<text.count)).microseconds
+                let written = try WrittenTime(text.span, 0..<text.count)
+                (first, isLocal) = (try times.moment(written).microseconds, !written.namesZone)
             } catch {
                 let isLength: Bool = (try? DurationText.parse(value.text)) != nil
                 throw QueryError(
                     at: value.start, error.detail(of: text),
                     suggestion: isLength ? "-\(value.text)" : nil)
             }
-            if let last = endOfDay(text) {
-                let day: ClosedRange<Int64> = first...max(first, last)
-                guard let comparison else { return day }
-                return comparison.range(day)
-            }
         }
+        let last = endOfDay(text)
+        let period = first...max(first, last ?? first)
+        if isLocal {
+            localTimes.append(LocalTime(value, comparison, period))
+            times.onLocalTime?(Timestamp(microseconds: first))
+        }
+        if comparison == nil, last != nil { return period }
         guard let comparison else { throw Self.missingComparison(value) }
-        return comparison.range(first...first)
+        return comparison.range(period)
     }
 
     /// The value's text, or the date or time that a word such as `today` stands for.

@@ -6,6 +6,8 @@ package struct TimeReading: Sendable {
     private let dateOrder: TimeConventions.DateOrder
     /// nil when the machine does not know the application's zone.
     private let zone: ZoneRules?
+    /// Readers of conditions call it with the moment of each time that has no offset.
+    package var onLocalTime: (@Sendable (Timestamp) -> Void)?
 
     package init(_ conventions: TimeConventions = TimeConventions(), zones: TimeZones = .utc) {
         dateOrder = conventions.dateOrder

@@ -25,6 +25,12 @@ package enum ZoneFile {
             yearly: try footer(bytes, from: end))
     }
 
+    /// The zone of a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`, as a file's footer or `TZ` has it.
+    package static func rules(ofRule bytes: Span<UInt8>) throws(ByteDefect) -> ZoneRules {
+        let yearly = try YearlyChanges(bytes, 0..<bytes.count)
+        return ZoneRules(firstOffset: yearly.offset, changes: [], yearly: yearly)
+    }
+
     private static func changes(
         _ bytes: Span<UInt8>, _ header: Header, _ types: Int
     ) throws(ByteDefect) -> [ZoneRules.Change] {

@@ -43,11 +43,10 @@ enum VerifyFlags {
 
     /// The value of `--recorded-since` or `--recorded-until`.
     static func time(_ name: String, _ arguments: Arguments) throws(UsageError) -> Timestamp? {
-        guard let text = arguments.time(name) else { return nil }
-        let bytes: [UInt8] = Array(text.utf8)
-        guard let time = ExactTime.timestamp(bytes) ?? ExactTime.midnight(bytes) else {
+        guard let text = try arguments.time(name) else { return nil }
+        guard let time = ExactTime.timestamp(Array(text.utf8)) else {
             throw UsageError(
-                "--\(name) takes a time such as 2026-11-01T00:00:00+01:00, or a date in UTC, "
+                "--\(name) takes a time such as 2026-11-01 or 2026-11-01T00:00:00+01:00, "
                     + "not \"\(Printable.text(text))\"")
         }
         return time

@@ -9,6 +9,17 @@ package enum ZoneDatabase {
     /// Copies of the whole database, and the machine's own zone.
     private static let passedOver = ["posix", "right", "posixrules", "localtime"]
 
+    /// This machine's zone as the C library finds it: a file or a rule in `TZ`, else /etc/localtime, else UTC.
+    package static var machineRules: ZoneRules {
+        let name = String((Environment.value("TZ") ?? "/etc/localtime").trimmingPrefix(":"))
+        let path = name.hasPrefix("/") ? name : "\(standardPath)/\(name)"
+        guard let file = try? SmallFile.read(path, limit: ZoneFile.byteLimit) else {
+            let rule = Array(name.utf8)
+            return (try? ZoneFile.rules(ofRule: rule.span)) ?? .utc
+        }
+        return (try? ZoneFile.rules(file.span)) ?? .utc
+    }
+
     /// The zones of the database at `path`, and the files that say they are one and are damaged.
     /// Throws when there is no such directory.
     package static func read(

@@ -217,13 +217,13 @@ class TestHeader:
             assert response.status == status, f"the status after {last} of {end}"
         assert response.json["errors"][0]["attr"] == "Last-Event-ID"
 
-    def test_a_from_beyond_the_end_works_with_a_warning(self, server):
+    def test_a_from_beyond_the_end_is_marked_and_the_command_refuses_it(self, server):
         end = next_sequence(server)
         for start, header in ((end, None), (end + 1, str(end))):
             response = server.ask("GET", f"/v1/events?from={start}")
             assert (response.status, response.header("daybook-end")) == (200, header), f"from {start}"
-            done = server.run("replay", "--from", str(start))
-            assert ("beyond the end" in done.stderr) == (header is not None), f"the warning ({done.stderr})"
+            done = server.run("replay", "--from", str(start), code=0 if header is None else 1)
+            assert ("beyond the end" in done.stderr) == (header is not None), done.stderr
 
 
 class TestImportsWithACheckpoint:

@@ -73,10 +73,10 @@ class TestPrecedence:
     def test_token_file_beats_the_token_of_the_login(self, user):
         user.run("status", "--as", "prod", "--token-file", "copy-token", code=1)
 
-    def test_with_variables_that_disagree_a_read_warns_and_an_erasure_is_refused(self, user):
+    def test_with_variables_that_disagree_a_read_and_an_erasure_are_refused(self, user):
         user.post("drill-3")
         variables = {"DAYBOOK_AS": "prod", "DAYBOOK_TO": user.copy.url}
-        assert "using DAYBOOK_AS" in user.run("status", **variables).stderr
+        assert "choose with --as or --to" in user.run("search", code=2, **variables).stderr
         user.run("erase", "drill-3", "--reason", "drill", code=2, **variables)
         assert user.holders("drill-3") == [user.prod, user.copy]
 

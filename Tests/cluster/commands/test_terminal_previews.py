@@ -46,7 +46,7 @@ class TestTerminal:
         box.run("import").expect(2, "did you mean append?")
         box.run("user", "revoke", "bob@example.com").expect(2, "--access none")
         box.run("search", "order", "48213").expect(2, "--query 'order 48213'")
-        box.run("search", "--since", "2026-03-01", "--before", "2026-03-01").expect(0, "period is empty")
+        box.run("search", "--since", "2026-03-01", "--before", "2026-03-01").expect(2, "period is empty")
 
     def test_access_to_an_application_without_the_events_is_warned_of(self, box):
         (box.root / "password").write_text("correct horse battery staple\n")

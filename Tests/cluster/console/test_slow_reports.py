@@ -140,7 +140,7 @@ class TestWhileFilesAreMissing:
     def test_an_incomplete_report_names_the_reason(self, cluster, proxy, word):
         proxy.release()
         proxy.rewrite = cut_short
-        reason, warning = cluster.run(word, "--to", proxy.url).stderr.splitlines()
+        reason, warning = cluster.run(word, "--to", proxy.url, code=1).stderr.splitlines()
         assert reason == NO_ROOM
         assert "incomplete" in warning
 

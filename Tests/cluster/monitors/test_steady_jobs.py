@@ -129,14 +129,6 @@ def test_no_fourth_mail_is_sent_at_once(start_cluster, smtp):
     assert server.run("monitor", "test", "many").stdout.count(": delivered") == 7
 
 
-@pytest.mark.parametrize(("zone", "warns"), [("Europe/Vienna", True), ("UTC", False)])
-def test_a_new_monitor_warns_of_utc_on_a_host_in_another_zone(start_cluster, zone, warns):
-    server = start_cluster(serve=True)
-    for name, flags in (("all", ["--all-scripts"]), ("one", ["--cron", "@daily"])):
-        created = server.run("monitor", "create", name, *flags, environment={"TZ": zone})
-        assert ("--time-zone ZONE" in created.stderr) == warns
-
-
 @pytest.mark.long_only
 def test_after_an_upgrade_jobs_that_stopped_long_ago_share_one_message(start_cluster, smtp):
     old = program(BY_VERSION["0.5.0"])

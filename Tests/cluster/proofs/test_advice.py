@@ -57,7 +57,7 @@ class TestLaggingReaders:
             assert re.search(f"warning: {reader}: .*will miss 1 unread revision that", output), output
 
     def test_compact_also_warns_a_caller_who_cannot_see_that_event(self, server):
-        limited = ("--kind", "admin", "--name", "limited", "--application", "planox2", "--reach", "own")
+        limited = ("--kind", "admin", "--name", "limited", "--application", "planox2")
         token = server.run("token", "create", *limited, "--json").json["token"]
         assert "warning: sink hook" in server.run("compact", "--dry-run", token=token).output
 

@@ -121,7 +121,7 @@ def test_an_erasure_refuses_what_it_may_have_misunderstood(server, words, code, 
     assert search(server, "*")["results"][3]
 
 
-def test_a_monitor_stores_the_translation_and_shows_a_hint(server):
+def test_a_monitor_stores_the_translation_and_refuses_a_doubtful_query(server):
     assert server.run("monitor", "create", "m", "--query", "host=fm1", "--json").json["query"] == "host:fm1"
-    created = server.run("monitor", "create", "n", "--query", "host:(fm1 fm2)")
-    assert "try host:fm1 OR host:fm2" in created.stdout
+    for words in (("monitor", "create", "n"), ("monitor", "update", "m"), ("subscription", "create", "n")):
+        assert "try host:fm1 OR host:fm2" in server.run(*words, "--query", "host:(fm1 fm2)", code=1).stderr

@@ -85,4 +85,4 @@ class TestManyValues:
         assert (found["complete"], found["too_many_values"]) == (False, ["script_name"])
         assert found["count"] == VALUE_LIMIT + 30
         assert call(server, "counts", by=["host_name"])["complete"] is True
-        assert "may lack frequent values" in server.run("report").stderr
+        assert "may lack frequent values" in server.run("report", code=1).stderr

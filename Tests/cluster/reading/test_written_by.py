@@ -48,9 +48,9 @@ class TestWrittenBy:
         writer, flag = tokens[0]["id"], ("--written-by", tokens[0]["token"])
         written = sequences(server.replay(f"written_by={writer}"))
         assert len(written) == 30
-        for words in (("replay",), ("export", "--format", "ndjson"), ("search", "--revisions", "any", "--json")):
+        for words in (("replay",), ("export", "--format", "ndjson"), ("search", "--json")):
             assert sequences(server.run(*words, *flag).rows) == written, words
-        assert "--revisions any" in server.run("report", *flag).stderr
+        assert "daybook search --written-by" in server.run("report", *flag).stderr
         server.run("export", *flag, "--out", scratch / "written.tar")
         exports = server.replay("resource=administration&unique_id=events/export")
         assert {row["details"]["written_by"] for row in exports} == {writer}

@@ -2,7 +2,6 @@
 
 import time
 
-import pytest
 from support.wire import event
 
 READS = [
@@ -38,14 +37,3 @@ def test_only_removals_within_the_period_are_warnings(start_cluster):
     assert not warns(server, "search", "--query", "started:>-7d") and not warns(server, "scripts")
     server.run("erase", "other", "--reason", "request")
     assert "0 compacted, 1 erased" in server.run("export", "--since", "7d", "--format", "csv").stdout
-
-
-@pytest.mark.cluster(serve=True)
-@pytest.mark.parametrize(("flag", "command"), [("--as-of", "search"), ("--since", "export"), ("--before", "report")])
-def test_a_time_that_is_read_in_another_zone_says_so(cluster, flag, command):
-    def note(zone, text):
-        return cluster.run(command, flag, text, environment={"TZ": zone}).stderr
-
-    assert f"{flag} 2026-07-01T02:32:42" in (said := note("America/Los_Angeles", "2026-07-01 02:32:42"))
-    assert "read in UTC" in said and "-07:00" in said
-    assert "is read in" not in note("UTC", "2026-07-01 02:32:42") + note("Asia/Tokyo", "2026-07-01T02:32Z")

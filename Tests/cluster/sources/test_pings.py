@@ -133,11 +133,11 @@ class TestRequests:
             done = cluster.run("token", "create", "--ping", *flags, code=None)
             assert done.returncode != 0 and words in done.stderr, flags
 
-    def test_an_administrators_token_says_that_it_reaches_all(self, cluster):
-        done = cluster.run("token", "create", "--kind", "admin", "--reach", "own")
-        assert done.stdout.startswith("dbk_admin_") and "reaches all applications" in done.stderr
-        made = cluster.call("POST", "/api/v1/tokens/create", {"kind": "admin", "reach": "own"})
-        assert made["data"]["reach"] == "all"
+    def test_an_administrators_token_cannot_have_the_reach_own(self, cluster):
+        before = cluster.run("token", "list", "--json").rows
+        done = cluster.run("token", "create", "--kind", "admin", "--reach", "own", code=1)
+        assert "reaches all applications" in done.stderr
+        assert len(cluster.run("token", "list", "--json").rows) == len(before)
 
 
 @pytest.mark.cluster(serve=True)

@@ -168,6 +168,15 @@ package enum RFC3339 {
             + "\(secondsAhead < 0 ? "-" : "+")\(parts[0]):\(parts[1])"
     }
 
+    /// Formats local time in RFC 3339 without losing anything: with a fraction if it has one, and in UTC
+    /// if the offset has seconds, as some had before 1972.
+    package static func exactText(_ timestamp: Timestamp, secondsAhead offset: Int) -> String {
+        let local = text(timestamp, secondsAhead: offset.isMultiple(of: 60) ? offset : 0)
+        let hasFraction = !timestamp.microseconds.isMultiple(of: 1_000_000)
+        let fraction = hasFraction ? text(timestamp).dropLast().suffix(7) : ""
+        return "\(local.prefix(10))T\(local.dropFirst(11).prefix(8))\(fraction)\(local.suffix(6))"
+    }
+
     /// Writes two digits.
     private static func put(_ value: Int, at place: Int, in text: inout InlineArray<27, UInt8>) {
         let number = UInt8(truncatingIfNeeded: value)

@@ -238,6 +238,7 @@ private struct Operation {
                 || route.parameters.contains { $0.name == name }
         }
         if confirms(.queryTime) { names += ["Daybook-Query-Time", "Daybook-Query-Hint"] }
+        if [.query, .from, .asOf].contains(where: confirms) { names.append("Daybook-Times-Read") }
         if confirms(.asOf) { names.append("Daybook-As-Of") }
         if confirms(.writtenBy) { names.append("Daybook-Written-By") }
         if code == 200, route.parameters.contains(where: { $0.name == .revisions }) {

@@ -264,6 +264,7 @@ package struct GatewayCore {
         try PathObject.requireReach(&request, bytes, state)
         let plan: RequestPlan = try route.handler(&request, bytes, state, &features)
         memo = request.memo
+        if let times = request.timesRead { handling.timesRead = times.header }
         // Record the session's use. The compatible API does so after the handler, because there a
         // refused request does not count as a use.
         if !isNative, try sessionUses.mustWait(credential, at: time, state) {

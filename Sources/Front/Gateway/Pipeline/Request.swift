@@ -26,6 +26,8 @@ struct Request {
     let hash: SHA256
     let randomBytes: () -> [UInt8]
     var memo: RequestMemo
+    /// nil on the routes that record events, which have no conditions.
+    let timesRead: TimesRead?
     private var drawnEntropy: Entropy?
     private var knownCommandID: Identifier?
 
@@ -46,6 +48,7 @@ struct Request {
         isEncrypted = incoming.isEncrypted
         self.query = query
         memo = incoming.memo
+        timesRead = route.recordsEvents ? nil : TimesRead()
         self.hash = hash
         parameters = ParameterReader(route: route)
     }

@@ -22,7 +22,7 @@ struct ExportRequest {
         var faults: [ParameterFault] = []
         let from: Sequence = query.sequence("from", &faults) ?? .zero
         let until: Sequence? = query.sequence("until", &faults)
-        let times: TimeReading = state.times(of: request.credential.application)
+        let times: TimeReading = request.times(state)
         var filter: EventFilter = Self.filter(query, times, &faults)
         let file = FileOptions(query, resources: filter.resources, &faults)
         if file.isTar { faults += Self.faults(ofFutureIn: filter, now: request.time.wall) }

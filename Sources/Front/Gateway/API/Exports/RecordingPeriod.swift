@@ -53,7 +53,7 @@ struct RecordingPeriod: SliceReport {
     private(set) var heldBytes: Int = 0
 
     init(_ request: Request, _ state: GatewayState) throws(Refusal) {
-        let times = state.times(of: request.credential.application)
+        let times = request.times(state)
         var faults: [ParameterFault] = []
         since = Self.time("since", request.query, times, &faults)
         before = Self.time("before", request.query, times, &faults)

@@ -43,7 +43,7 @@ enum ReplayRoutes {
         let start = lastEvent == nil ? StartParameter(inQueryOf: request, &faults, state) : nil
         let from: Sequence = lastEvent?.advanced(by: 1) ?? start?.sequence ?? .zero
         let until: Sequence? = query.sequence("until", &faults)
-        let times: TimeReading = state.times(of: credential.application)
+        let times: TimeReading = request.times(state)
         var filter: EventFilter = EventSelection.filter(query, times, &faults)
         form.query = EventSelection.requireQuery(
             of: request, resumedAt: resumedAt, times, in: &filter, &faults)

@@ -45,7 +45,7 @@ struct StartParameter {
     ) -> Bool {
         guard let text, !text.isEmpty else { return false }
         var errors: [ParameterFault] = []
-        let times = state.times(of: request.credential.application)
+        let times = request.times(state)
         switch AsOfParameter.moment(text, now: request.time.wall, times, &errors) {
         case .sequence: return false
         case .time(let period):

@@ -67,7 +67,7 @@ enum ReportRoutes {
     ) throws(Refusal) -> SearchRun {
         var faults: [ParameterFault] = []
         let filter: EventFilter = EventSelection.filter(
-            request.query, state.times(of: request.credential.application), &faults)
+            request.query, request.times(state), &faults)
         let count: UInt64 = request.query.sequence("buckets", &faults)?.value ?? 60
         if !(1...VolumeSearch.largestCount).contains(count) {
             let detail: String = "1 to \(VolumeSearch.largestCount)"

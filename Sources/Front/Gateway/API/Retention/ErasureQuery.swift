@@ -17,7 +17,7 @@ struct ErasureQuery {
     init(
         _ text: String, now: Timestamp, _ request: Request, _ state: GatewayState
     ) throws(Refusal) {
-        let times: TimeReading = state.times(of: request.credential.application)
+        let times: TimeReading = request.times(state)
         let typed: TypedQuery
         do throws(QueryError) { typed = try TypedQuery(text, now: now, times: times) } catch {
             throw Refusal.judging([ParameterFault(.query, error)])

@@ -79,7 +79,10 @@ extension EventCondition {
 
     static func time(_ text: [UInt8], _ times: TimeReading) throws(Fault) -> Timestamp {
         do throws(TimeDefect) {
-            return try times.moment(try WrittenTime(text.span, 0..<text.count))
+            let written = try WrittenTime(text.span, 0..<text.count)
+            let moment = try times.moment(written)
+            if !written.namesZone { times.onLocalTime?(moment) }
+            return moment
         } catch {
             throw Fault(kind: .notATime, detail: error.detail(of: text))
         }

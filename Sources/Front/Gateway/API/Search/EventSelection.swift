@@ -150,7 +150,7 @@ enum EventSelection {
             let zone = String(decoding: request.parameters.set.text[range], as: UTF8.self)
             if state.zones.contains(zone) { conventions.timeZone = zone }
         }
-        let times = TimeReading(conventions, zones: state.zones)
+        let times = request.reporting(TimeReading(conventions, zones: state.zones))
         let filter = searchFilter(&request.parameters, &wanted, times)
         if request.route.parameters.contains(where: { $0.name == .asOf }) {
             let text = AsOfParameter.text(&request.parameters, bytes)

@@ -46,7 +46,8 @@ extension RequestedQuery {
     }
 
     /// The text to store for a query that somebody typed; empty if it is blank. The text
-    /// that is `stored` already keeps its meaning.
+    /// that is `stored` already keeps its meaning. A doubtful one is refused, because nobody
+    /// would see what it fails to match.
     static func storable(
         _ text: String, as name: ParameterName, stored: String?,
         _ times: TimeReading,
@@ -58,6 +59,7 @@ extension RequestedQuery {
                 return stored
             }
             let typed = try TypedQuery(text, now: nil, times: times)
+            if let hint = typed.hint { faults.append(ParameterFault(name, hint)) }
             return typed.query.isBlank ? "" : EventQuery.portable(typed.text)
         } catch {
             faults.append(ParameterFault(name, error))

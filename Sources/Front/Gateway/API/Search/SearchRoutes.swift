@@ -34,7 +34,7 @@ enum SearchRoutes {
         wanted.skipsDamage = request.parameters.flag(.skipDamaged) ?? false
         let now: Timestamp = wanted.after.flatMap(SearchBinding.queryTime(in:)) ?? request.time.wall
         EventSelection.readQuery(&request.parameters, now: now, into: &wanted)
-        let times: TimeReading = state.times(of: request.credential.application)
+        let times: TimeReading = request.times(state)
         var filter: EventFilter = EventSelection.searchFilter(&request.parameters, &wanted, times)
         let moment = AsOfParameter.text(&request.parameters, bytes)
         wanted.asOf = AsOfParameter.moment(moment, now: now, times, &request.parameters.faults)

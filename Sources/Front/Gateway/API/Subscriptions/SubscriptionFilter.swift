@@ -38,7 +38,7 @@ package struct SubscriptionFilter {
             request.parameters.fault(
                 .filters, .tooLong, "\(GatewayLimits.storedFilterBytes) bytes in all at most")
         }
-        let times: TimeReading = state.times(of: application)
+        let times: TimeReading = request.reporting(state.times(of: application))
         let plain: EventFilter = Self.parse(filters, term, times, &request.parameters)
         query = RequestedQuery.storable(
             text, as: .query, stored: existing?.query, times,

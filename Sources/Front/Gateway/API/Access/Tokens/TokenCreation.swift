@@ -29,6 +29,10 @@ enum TokenCreation {
         if kind == .ping {
             try validatePingKey(name, permissions, reach, &request.parameters, state)
         }
+        if kind == .administrator, reach == .own {
+            let detail = "an administrator's token reaches all applications; make one of the kind app"
+            request.parameters.fault(.reach, .notAllowed, detail)
+        }
         request.parameters.readViews()
         try request.parameters.validate()
         guard permissions.allSatisfy(maker.authority.mayGrant) else {
@@ -88,7 +92,7 @@ enum TokenCreation {
                 unfinishedUpgrade: "Tokens that expire need `daybook upgrade finish` first.")
         }
         let bytes: [UInt8] = Array(text.utf8)
-        let times: TimeReading = state.times(of: request.credential.application)
+        let times: TimeReading = request.times(state)
         let expiry: Timestamp
         do throws(TimeDefect) {
             expiry = try times.moment(try WrittenTime(bytes.span, 0..<bytes.count))

@@ -17,7 +17,7 @@ package enum TokenJSON {
         ]))
 
     /// The response about a new token. A repeated request has made another `text`, which is not the
-    /// token's and is not shown. An administrator's token reaches all, whatever the request said.
+    /// token's and is not shown. An administrator's token reaches all.
     static func appendCreated(
         _ id: TokenID, kind: TokenKind, text: String?, expiresAt: Timestamp?,
         to output: inout [UInt8]
