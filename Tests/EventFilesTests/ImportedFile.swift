@@ -12,6 +12,7 @@ struct ImportedFile {
     var faults: [String] = []
     var warnings: [String] = []
     var unknown: [String] = []
+    var objection: String?
     var altered: AlteredExport?
 
     var ids: [String] { events.map { $0["unique_id"] ?? "" } }
@@ -45,7 +46,7 @@ struct ImportedFile {
             }
         }
         (warnings, altered) = (file.warnings, file.alteredExport)
-        unknown = file.takeUnknownNames().map(\.name)
+        (unknown, objection) = (file.unknownNames.map(\.name), file.objection)
     }
 
     private static func members(_ bytes: [UInt8]) throws -> [String: String] {

@@ -198,21 +198,10 @@ struct LogTableTests {
         #expect(try id(1, ["--columns", "=No"]) == id(2, ["--columns", "=No"]))
     }
 
-    @Test func `a row that may gain its stop gets a warning`() throws {
-        let text: String = "start_time,stop_time\nt,u\nt,\n"
-        let file = try ImportedFile(text, Self.constants)
-        #expect(file.ids[0] != file.ids[1])
-        #expect(file.warnings.map { $0.prefix(23) } == ["line 3 has no stop_time"])
-        let warnings: [String] = try ImportedFile("start_time\nt\n", Self.constants).warnings
-        #expect(warnings.map { $0.prefix(26) } == ["no column is the stop_time"])
-    }
-
-    @Test func `a serial number as the id gets a warning`() throws {
-        func warnings(_ id: String) throws -> [String] {
-            let text: String = "ID,script_name,host_name,file_name,start_time\n\(id),s,h,f,t\n"
-            return try ImportedFile(text, ["--columns", "unique_id=ID"]).warnings
-        }
-        #expect(try warnings("101").map { $0.prefix(19) } == ["unique_id 101 looks"])
-        #expect(try warnings("A-101") == [])
+    @Test func `derived ids need a stop, which changes them`() throws {
+        let file = try ImportedFile("start_time,stop_time\nt,u\nt,\n", Self.constants)
+        #expect(file.ids[0] != file.ids[1] && file.objection == nil)
+        let objection: String? = try ImportedFile("start_time\nt\n", Self.constants).objection
+        #expect(objection?.hasPrefix("has no column for stop_time") == true)
     }
 }

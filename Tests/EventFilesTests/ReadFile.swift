@@ -54,7 +54,7 @@ struct ReadFile {
             case .fault(let reason): lines.append("\(event.line) ! \(reason)")
             }
         }
-        unknown += file.takeUnknownNames().map { "\($0.line) \($0.name)" }
+        unknown = file.unknownNames.map { "\($0.line) \($0.name)" }
         summary = file.summary
     }
 }

@@ -114,7 +114,8 @@ struct TableFileTests {
             refusal(Array(foreign.utf8)) {
                 $0.columns = try? ColumnNames("notes=Txt", parameters)
             }?.hasPrefix("has no column Txt (found ID,") == true)
-        #expect(try ReadFile("Remark,,\(Self.header)r,9,a,s,h,f,t,\n").unknown == ["1 Remark"])
+        let unused = try ReadFile("Remark,,Empty,\(Self.header)r,,,a,s,h,f,t,\nr,9,,b,s,h,f,t,\n")
+        #expect(unused.unknown == ["2 Remark", "3 column_2"])
     }
 
     @Test func `a file without names is refused with what to say`() {

@@ -79,7 +79,7 @@ enum TableTrial {
         } catch {
             reading.error = error
         }
-        _ = (file.warnings, file.alteredExport, file.takeUnknownNames())
+        _ = (file.warnings, file.alteredExport, file.unknownNames, file.objection)
         reading.isTable = !file.summary.hasPrefix("JSON")
         return reading
     }

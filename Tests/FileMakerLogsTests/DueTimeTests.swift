@@ -67,7 +67,9 @@ import Times
         options.likelyZones = [york, vienna]
         #expect(try due(text, at: before, hoursAhead: 2, options) == "2026-10-25T01:30:00.000Z")
         options.zone = york
-        #expect(try due(text, at: before, hoursAhead: 2, options) == "2026-10-25T06:30:00.000Z")
+        #expect(try due(text, at: before, hoursAhead: 2, options) == "2026-10-25T01:30:00.000Z")
+        (options.zone, options.likelyZones) = (vienna, [])
+        #expect(try due(text, at: before, hoursAhead: 2, options) == "2026-10-25T01:30:00.000Z")
     }
 
     @Test func `without a zone, a later line of any kind shows the clock change`() throws {

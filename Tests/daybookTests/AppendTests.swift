@@ -183,12 +183,9 @@ struct AppendTellingTests {
         file.append(Array("{\"stopTime\":1,\"Notes\":1,\"zzzzzz\":1,\"token\":1}\n".utf8))
         file.end()
         _ = try file.next()
-        #expect(
-            file.takeUnknownNames().map(\.warning) == [
-                "line 1: “stopTime” is not a parameter and is ignored; did you mean stop_time?",
-                "line 1: “Notes” is not a parameter and is ignored; did you mean notes?",
-                "line 1: “zzzzzz” is not a parameter and is ignored",
-            ])
+        let text = UnknownName.objection(to: file.unknownNames, EventFile.Options(parameters: []))
+        #expect(text?.contains("add --columns stop_time=stopTime,notes=Notes. ") == true)
+        #expect(text?.hasSuffix("add --columns =stopTime,=Notes,=zzzzzz") == true)
     }
 
     @Test func `progress shows a share only where the end is known`() {

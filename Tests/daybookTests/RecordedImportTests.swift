@@ -60,6 +60,7 @@ struct RecordedImportTests {
         do {
             while try file.next() != nil {}
             return file.warnings.map { "warning: \($0)" }
+                + (file.objection.map { ["refused: \($0)"] } ?? [])
         } catch let error as UnreadableFile {
             return error.doubts.map { "note: \($0)" }
                 + [CommandFailure.unreadable(error, recording.words[0]).description]

@@ -62,9 +62,13 @@ def import_table(world: World) -> None:
     with path.open("w", newline="", encoding="utf-8") as file:
         csv.writer(file).writerows([["When", "Script", "Error", "Batch"], *rows])
     is_suppressed: bool = world.random.random() < 0.5
-    words: list[object] = ["append", path, "--application", application, "--derive-id", "--other-to-notes"]
+    words: list[object] = ["append", path, "--application", application, "--derive-id", "--set", "duration=0s"]
     words += ["--columns", "start_time=When,script_name=Script", *["--no-alerts"] * is_suppressed]
     words += ["--set", "host_name=fms01", "--set", "file_name=Orders.fmp12", *["--keep-repeats"] * bool(repeats)]
+    # Nothing takes the columns Error and Batch yet.
+    world.command(*words, codes=(1,))
+    expect(adopt(world, application), [], "a refused table is recorded")
+    words.append("--other-to-notes")
     world.command(*words)
     entries: list[Entry] = adopt(world, application)
     found = [
@@ -72,7 +76,7 @@ def import_table(world: World) -> None:
         for row in (entry.row for entry in entries)
     ]
     expected = [
-        (f"2026-10-{when[:2]}T21:30:00", script, "running" if code == "0" else "failed", is_suppressed)
+        (f"2026-10-{when[:2]}T21:30:00", script, "ok" if code == "0" else "failed", is_suppressed)
         for when, script, code, _ in rows
     ]
     expect(found, expected, "a table gives other events")

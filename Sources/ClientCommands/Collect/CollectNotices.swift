@@ -77,7 +77,8 @@ struct CollectNotices {
         }
         if found[.otherZone] != nil {
             warn(
-                "--time-zone disagrees with the log's UTC offsets, so due times are probably wrong")
+                "--time-zone disagrees with the log's UTC offsets, so due times are read without it"
+            )
         }
     }
 

@@ -1,6 +1,7 @@
 package import CommandLine
 import ExportFormat
 import Linux
+import Monitoring
 
 /// `daybook export`: events in files for spreadsheets and other programs.
 package enum ExportCommand {
@@ -23,12 +24,17 @@ package enum ExportCommand {
                 """,
             flags: Flag.selection + [
                 .value("out", "FILE", "the file to create (default: standard output)"),
-                .value("revisions", "WHICH", "all (default), newest or history"),
+                .value(
+                    "revisions", "WHICH",
+                    "all (default), newest or history (default for running runs)"),
                 .asOf, .writtenBy,
-                .value("columns", "NAME", "outcome: add a CSV column with ok, failed or running"),
+                .value(
+                    "columns", "NAMES",
+                    "further CSV columns: outcome (ok, failed or running), reason (of a failure) or both"
+                ),
                 .value(
                     "format", "FORM",
-                    "csv, ndjson, json or tar (default: FILE's extension, else csv)"),
+                    "csv, ndjson, json or tar (default: FILE's extension; csv without one)"),
                 .toggle(
                     "complete",
                     "make a signed .tar file that proves that no event of the period is missing"),
@@ -50,8 +56,9 @@ package enum ExportCommand {
             ] + Flag.connection,
             examples: [
                 "daybook export --since 2026-03-01 --before 2026-04-01 --revisions newest \\\n"
-                    + "    --columns outcome -o march.csv",
+                    + "    --columns outcome,reason -o march.csv",
                 "daybook export --query outcome:failed --since 30d --revisions newest -o failed.csv",
+                "daybook export --since 365d --revisions newest --no-closing-row -o runs.ndjson",
                 "daybook export --complete --since 2026-03-01 --before 2026-04-01 -o march.tar",
                 "daybook export --resource administration -o changes.json",
             ], run: run)
@@ -78,11 +85,13 @@ package enum ExportCommand {
         let wait =
             try arguments.waitSeconds()
             ?? (query.isComplete ? completeWaitSeconds : Patience.standardSeconds)
-        let isTar: Bool =
-            arguments.value("format").map { $0 == "tar" } ?? path?.hasSuffix(".tar") ?? false
-        let includesOutcome: Bool = try wantsOutcome(arguments, isTar: isTar || query.isComplete)
-        let hasClosingRow = try wantsClosingRow(arguments, isTar: isTar || query.isComplete)
-        if isTar || query.isComplete {
+        let format: EventExport.Format? = try Self.format(arguments)
+        let columns: [String] = try Self.columns(arguments, format)
+        let hasClosingRow = !arguments.isSet("no-closing-row")
+        guard hasClosingRow || format == .csv || format == .ndjson else {
+            throw UsageError("--no-closing-row applies only to csv and ndjson")
+        }
+        guard let format else {
             guard let path else { throw UsageError("tar exports require --out") }
             guard query.asOf == nil else {
                 throw UsageError(
@@ -106,22 +115,11 @@ package enum ExportCommand {
             }
             return .done
         }
-        let format = try format(arguments.value("format"), path)
-        let suffix: String = path?.split(separator: ".").last?.lowercased() ?? ""
-        if ["xlsx", "xls", "ods"].contains(suffix) {
-            StandardStream.error.write(
-                "warning: this writes \(format.rawValue), not \(suffix), and a spreadsheet may "
-                    + "refuse the file under this name. Name it FILE.\(format.rawValue)\n")
-        }
-        if query.revisions == nil, query.conditions.contains(where: { $0.name == "running" }) {
-            StandardStream.error.write(
-                "note: this exports the start of every run, also of finished ones. For the runs "
-                    + "that have not finished, add --revisions newest or --revisions history\n")
-        }
+        // Taken by itself, the start of a finished run is running too.
+        if query.revisions == nil, selectsRunning(query) { query.revisions = "history" }
         let files = try ExportFiles(
             path, format, ofAdministration: query.resource == "administration",
-            includesRemoved: query.includesRemoved, includesOutcome: includesOutcome,
-            hasClosingRow: hasClosingRow)
+            includesRemoved: query.includesRemoved, columns: columns, hasClosingRow: hasClosingRow)
         let client = try HTTPClient(arguments)
         var run = ReplayRun(
             client: client, query: query, output: files,
@@ -139,27 +137,24 @@ package enum ExportCommand {
         }
     }
 
-    private static func wantsOutcome(
-        _ arguments: Arguments, isTar: Bool
-    ) throws(UsageError) -> Bool {
-        guard let name = arguments.value("columns") else { return false }
-        guard name == "outcome" else {
-            throw UsageError("--columns must be outcome, not \"\(name)\"")
-        }
-        guard !isTar, arguments.value("resource") != "administration",
-            try format(arguments.value("format"), arguments.value("out")) == .csv
-        else { throw UsageError("--columns applies only to audit events as CSV") }
-        return true
+    private static func selectsRunning(_ query: ReplayQuery) -> Bool {
+        query.conditions.contains { $0.name == "running" || $0 == ("outcome", "running") }
+            || query.text.lowercased().split { " ()".contains($0) }.contains("outcome:running")
     }
 
-    private static func wantsClosingRow(_ arguments: Arguments, isTar: Bool) throws(UsageError)
-        -> Bool
-    {
-        guard arguments.isSet("no-closing-row") else { return true }
-        guard !isTar, try format(arguments.value("format"), arguments.value("out")) != .json else {
-            throw UsageError("--no-closing-row applies only to csv and ndjson")
+    /// The names in `--columns`.
+    private static func columns(
+        _ arguments: Arguments, _ format: EventExport.Format?
+    ) throws(UsageError) -> [String] {
+        guard let list = arguments.value("columns") else { return [] }
+        let names = list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        guard names.allSatisfy(["outcome", "reason"].contains) else {
+            throw UsageError("--columns must be outcome, reason or both, not \"\(list)\"")
         }
-        return false
+        guard format == .csv, arguments.value("resource") != "administration" else {
+            throw UsageError("--columns applies only to audit events as CSV")
+        }
+        return names
     }
 
     private static func validateComplete(_ arguments: Arguments) throws(UsageError) {
@@ -170,29 +165,25 @@ package enum ExportCommand {
             if value == "all", flag == "resource" || flag == "revisions" { continue }
             throw UsageError("--complete exports all events of a period, so it takes no --\(flag)")
         }
-        let path: String = arguments.value("out")?.lowercased() ?? ""
-        let isText: Bool = EventExport.Format.allCases.contains {
-            path.hasSuffix(".\($0.rawValue)")
-        }
-        guard arguments.value("format").map({ $0 == "tar" }) ?? !isText else {
-            throw UsageError("--complete writes a tar: use --out FILE.tar")
-        }
     }
 
-    /// The format given by `name`, or else by the file's extension; CSV by default.
-    static func format(
-        _ name: String?, _ path: String?
-    ) throws(UsageError) -> EventExport.Format {
-        let formats = EventExport.Format.allCases
-        guard let name else {
-            let end = path?.split(separator: ".").last.map { $0.lowercased() }
-            return formats.first { $0.rawValue == end } ?? .csv
+    /// The format that `--format` names, or else the file's extension; nil for a tar.
+    private static func format(_ arguments: Arguments) throws(UsageError) -> EventExport.Format? {
+        let file = arguments.value("out")?.split(separator: "/").last ?? ""
+        let ending: String? = file.split(separator: ".").dropFirst().last?.lowercased()
+        let isComplete = arguments.isSet("complete")
+        let name = arguments.value("format") ?? ending ?? (isComplete ? "tar" : "csv")
+        guard name != "tar" else { return nil }
+        guard !isComplete else { throw UsageError("--complete writes a tar: use --out FILE.tar") }
+        if let format = EventExport.Format(rawValue: name == "jsonl" ? "ndjson" : name) {
+            return format
         }
-        guard let format = EventExport.Format(rawValue: name) else {
-            let names = (formats.map(\.rawValue) + ["tar"]).joined(separator: ", ")
-            throw UsageError("--format must be one of \(names), not \"\(name)\"")
-        }
-        return format
+        let names = (EventExport.Format.allCases.map(\.rawValue) + ["tar"]).joined(separator: ", ")
+        throw UsageError(
+            arguments.value("format") != nil
+                ? "--format must be one of \(names), not \"\(name)\""
+                : "Daybook writes no .\(name) files: end the name in one of \(names), or add --format"
+        )
     }
 }
 
@@ -210,7 +201,7 @@ struct ExportFiles: ~Copyable, RowOutput {
     /// `path`: nil for standard output, which takes all.
     init(
         _ path: String?, _ format: EventExport.Format, ofAdministration: Bool,
-        includesRemoved: Bool, includesOutcome: Bool = false, hasClosingRow: Bool = true
+        includesRemoved: Bool, columns: [String], hasClosingRow: Bool
     ) throws(SystemError) {
         self.path = path
         if let path {
@@ -218,9 +209,11 @@ struct ExportFiles: ~Copyable, RowOutput {
         } else {
             file = try OutputFile()
         }
+        let reason: EventExport.ReasonReader = { RunNotes($0).failure(note: $1).message }
         export = EventExport(
             format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            includesOutcome: includesOutcome, rowLimit: path == nil ? .max : nil,
+            includesOutcome: columns.contains("outcome"),
+            reason: columns.contains("reason") ? reason : nil, rowLimit: path == nil ? .max : nil,
             hasClosingRow: hasClosingRow)
     }
 

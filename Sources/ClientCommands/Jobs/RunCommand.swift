@@ -116,8 +116,10 @@ package enum RunCommand {
             warn("the result of this run may not be recorded: \(error)")
         }
         // A job that failed has shown that by itself.
-        if ending == .exited(0), job.wasOutputDiscarded { warn(JobNote.discardedMessage) }
-        return ending
+        guard ending == .exited(0), job.wasOutputDiscarded else { return ending }
+        warn(JobNote.discardedMessage)
+        // Writing to the file itself, the job would have failed.
+        return job.isOutputFileIncomplete ? .exited(1) : ending
     }
 
     /// Says why a job could not be started, as a shell would.

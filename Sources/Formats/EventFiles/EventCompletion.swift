@@ -55,6 +55,8 @@ struct EventCompletion {
     private let countsBack: Bool
     /// The value of `--set duration=`, or empty.
     private let statedDuration: String
+    /// Whether the name of the column of durations says that they are seconds.
+    private let namesSeconds: Bool
     private let known: Set<String>
     private var constants: [Constant] = []
     /// The names of `=COLUMN`.
@@ -68,20 +70,21 @@ struct EventCompletion {
     private(set) var durationFault: String?
     /// The source row of the last event; nil unless flags have shaped the event.
     private(set) var row: RowIdentity?
-    /// The first duration whose unit was assumed.
+    /// The first duration that nothing gives a unit.
     private var durationWithoutUnit: String?
     private var points: RunDuration.Points = .init()
     private let hash: SHA256 = .init()
     private var document: JSONDocument = .init()
     /// Occurrences of each distinct row so far, keyed by the hash of its first derived id.
     private var rowCounts: [Int: Int] = [:]
-    /// Whether any event with a derived id has had a stop or a duration.
-    private var hasStopped: Bool = false
-    private var firstRunningLine: UInt64?
 
     init(_ options: EventFile.Options) {
         self.options = options
         (countsBack, statedDuration) = (options.hasOnlyStop, options.constant("duration") ?? "")
+        namesSeconds = options.assignments.contains {
+            $0.target?.parameter == "duration"
+                && ColumnWords($0.column).durationTarget == "duration_s"
+        }
         known = Set(options.parameters.map(\.name))
         assignedKeys = options.assignments.map { ColumnKey($0.column) }
         omitted = Set(options.omissions.map { ColumnKey($0) })
@@ -105,29 +108,26 @@ struct EventCompletion {
     }
 
     var warnings: [String] {
-        var warnings = (unseen ?? []).map {
-            let advice: String =
-                $0.contains(".")
-                ? " (a nested one is left out only with the member that holds it)" : ""
-            return "the events have no member \($0.abbreviated)"
-                + (omitted.contains(ColumnKey($0)) ? " to leave out\(advice)" : "")
+        (unseen ?? []).map { "the events have no member \($0.abbreviated)" }
+    }
+
+    /// See `EventFile.objection`.
+    var objection: String? {
+        if options.keepsOtherColumns,
+            let path = unseen?.first(where: { $0.contains(".") && omitted.contains(ColumnKey($0)) })
+        {
+            return
+                "has no member \(path.abbreviated) to leave out: a nested one is left out only with "
+                + "the member that holds it"
         }
         if let text = durationWithoutUnit {
-            warnings.append(
-                "durations such as \(text) are read as \(text.contains(":") ? "minutes and " : "")seconds. If not, name the column duration_ms, "
-                    + "duration_min or duration_h; duration_s confirms it")
+            return "has durations without a unit, such as \(text). Replace duration in --columns "
+                + "by duration_s, duration_ms, duration_min or duration_h"
         }
-        if let text = points.doubtful {
-            warnings.append(
-                "the point in durations such as \(text) is read as a decimal point. If it separates "
-                    + "thousands, remove it from the file first")
+        return points.doubtful.map {
+            "has durations such as \($0), whose point may be decimal or separate thousands. Remove "
+                + "such points from the file, or add a 0 to one that is decimal"
         }
-        guard hasStopped, let firstRunningLine else { return warnings }
-        return warnings + [
-            "line \(firstRunningLine) has no stop_time. If a later export has one, that row gets "
-                + "another derived id and becomes a second event. Export only finished runs; or, "
-                + "before the first import, name the table's own key as unique_id"
-        ]
     }
 
     mutating func read(duration text: String, as target: String) {
@@ -137,8 +137,10 @@ struct EventCompletion {
         duration =
             isBlank ? nil : RunDuration.microseconds(text, as: target).map { countsBack ? -$0 : $0 }
         durationFault = isBlank || duration != nil ? nil : "“\(text.abbreviated)” is not a duration"
-        if duration != nil { points.add(text) }
-        if duration != nil, target == "duration", durationWithoutUnit == nil,
+        guard duration != nil, text != statedDuration else { return }
+        // In JSON a point is always decimal.
+        if unseen == nil { points.add(text) }
+        if target == "duration", !namesSeconds, durationWithoutUnit == nil,
             RunDuration.lacksUnit(text)
         {
             durationWithoutUnit = text
@@ -172,15 +174,6 @@ struct EventCompletion {
         if options.derivesID, !has(EventParameter.uniqueID) {
             let id = derivedID(identity, added.filter(\.isRequired).map { ($0.name, $0.json) })
             members.append((EventParameter.uniqueID, Array("\"\(id)\"".utf8)))
-            if has("stop_time") || duration != nil {
-                hasStopped = true
-            } else if has("start_time"),
-                !members.contains(where: {
-                    $0.name == "start_time" && ForeignTime.isBlank(Self.text(of: $0.json))
-                })
-            {
-                firstRunningLine = firstRunningLine ?? line
-            }
         }
         if let object: [UInt8] = others.json { Self.add(object, toNotesOf: &members) }
         var output: [UInt8] = []

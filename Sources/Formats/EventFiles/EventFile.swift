@@ -22,6 +22,8 @@ package struct EventFile {
         package var columns: ColumnNames?
         /// Whether somebody may still write the file.
         package var mayGrow = false
+        /// The value of `--from-line`.
+        package var firstLine: UInt64 = 1
         /// Default values from `--set`. If a parameter has several, the last one counts.
         package var constants: [EventConstant] = []
         /// Whether an event without a unique_id gets one that is derived from its row.
@@ -62,6 +64,16 @@ package struct EventFile {
             // Punctuation and spaces do not count in a name, but a shell or a comma would end it.
             let name = column(of: note).filter { $0.isLetter || $0.isNumber || "_.:-".contains($0) }
             return "add \(target)=\(name) to --columns"
+        }
+
+        /// Whether `--columns` has given this member of the notes its use.
+        package func places(note: String) -> Bool {
+            if case .inOrder(let targets)? = columns {
+                return targets.contains { $0?.member == note }
+            }
+            return assignments.contains {
+                $0.target?.member == note || ColumnKey($0.column) == ColumnKey(note)
+            }
         }
 
         /// The column from which a member of the notes comes.
@@ -108,7 +120,6 @@ package struct EventFile {
     private var encodingName = ""
     private var text = TextWindow()
     private var form: Form?
-    private var columnNames: ParameterNames
     /// Where the last event ended, or reading began.
     private var lastEventEnd = FilePlace()
     /// Where reading begins; nil once it has.
@@ -117,12 +128,13 @@ package struct EventFile {
     package private(set) var skippedRows: UInt64 = 0
     /// Warnings that do not depend on the form's state.
     private var remarks: [String] = []
+    /// The first objection that does not depend on the form's state.
+    private var firstObjection: String?
 
     package init(_ options: Options, from start: FilePlace? = nil, advisor: FileAdvisor = .silent) {
         self.advisor = advisor
         self.options = options
         self.start = start
-        columnNames = ParameterNames(options.parameters)
     }
 
     /// Whether it is known what the file is. Until then `next` waits for the first `headBytes`.
@@ -157,27 +169,33 @@ package struct EventFile {
     /// Nothing follows.
     package mutating func end() { isInputOver = true }
 
-    /// Names that no parameter has, each once.
-    package mutating func takeUnknownNames() -> [UnknownName] {
-        guard case .json(var events)? = form else { return columnNames.take() }
-        form = nil
-        defer { form = .json(events) }
-        return events.takeUnknownNames()
+    package var isTable: Bool { if case .table? = form { true } else { false } }
+
+    /// The first columns or members so far that have a value, but no use.
+    package var unknownNames: [UnknownName] {
+        switch form {
+        case .json(let events): events.names.found
+        case .table(let table): table.names.found
+        case nil: []
+        }
     }
 
-    /// Warnings about the text so far, other than refused events and unknown names.
+    /// Why the events so far may be misread, and what settles it; to be put behind the file's name.
+    package var objection: String? {
+        switch form {
+        case .json(let events): firstObjection ?? events.completion.objection
+        case .table(let table): firstObjection ?? table.objection
+        case nil: nil
+        }
+    }
+
+    /// Warnings about the text so far that do not keep it from being imported.
     package var warnings: [String] {
         var warnings: [String] = []
-        var hasUnlistedNames = columnNames.hasUnlisted
         switch form {
-        case .json(let events):
-            hasUnlistedNames = events.hasUnlistedNames
-            warnings = events.completion.warnings
+        case .json(let events): warnings = events.completion.warnings
         case .table(let table): warnings = table.warnings(isAtEnd: text.isAtEnd && text.isEmpty)
         case nil: break
-        }
-        if hasUnlistedNames {
-            warnings.append("more than \(ParameterNames.limit) unknown names are left out")
         }
         if start == nil, text.place.offset - lastEventEnd.offset > Self.endlessBytes {
             warnings.append(
@@ -230,13 +248,11 @@ package struct EventFile {
 
     private mutating func decode(isAtEnd: Bool) {
         text.compact()
-        let remark =
-            "the file has control characters that are €, dashes or quotes on Windows: "
-            + "--encoding windows-1252 reads them so"
-        if EncodingJudgement.latin1Names.contains(encodingName), !remarks.contains(remark),
+        if EncodingJudgement.latin1Names.contains(encodingName), firstObjection == nil,
             bytes.contains(where: { $0 & 0xE0 == 0x80 })
         {
-            remarks.append(remark)
+            firstObjection =
+                "has control characters that are €, dashes or quotes on Windows: use --encoding windows-1252"
         }
         decoding?.decode(bytes, isAtEnd: isAtEnd, to: &text.bytes)
         bytes.removeAll(keepingCapacity: true)
@@ -346,7 +362,7 @@ package struct EventFile {
         if let error = advisor.checkJSON(sample, options, member) { throw error }
         if let member { remarks.append("only the objects under \(member) are read") }
         if case .inOrder? = options.columns {
-            remarks.append("--columns is ignored: for JSON, write FIELD=MEMBER")
+            firstObjection = "is JSON, for which --columns needs FIELD=MEMBER"
         }
         text.read(to: start)
         return JSONEvents(options, isWrapped: wrapped != nil, isKeyed: keyedStart != nil)
@@ -364,24 +380,19 @@ package struct EventFile {
 
     private mutating func noteRows(above columns: TableColumns, _ sample: TableSample) {
         skippedRows = UInt64(columns.dataRowsAbove(in: sample))
-        guard skippedRows > 0 else { return }
-        remarks.append(
-            "line \(text.line(at: columns.start - 1)) is read as the header, so "
-                + "\(Counted.text(skippedRows, "row")) with a date up to there "
-                + "\(skippedRows == 1 ? "is" : "are") not imported: put a header into the first line"
-        )
+        guard skippedRows > 0, case let line = text.line(at: columns.start - 1),
+            options.firstLine < line
+        else { return }
+        firstObjection =
+            "has \(Counted.text(skippedRows, "row")) with a date above its header in line \(line). "
+            + "Put a header into the first line, or skip what is above with --from-line \(line)"
     }
 
     private mutating func table(_ columns: TableColumns) -> TableEvents {
         text.read(to: columns.start)
-        let events = TableEvents(
+        return TableEvents(
             columns, options, lineEnd: text.lineEnd,
             isResumed: (start?.offset ?? 0) > text.place.offset)
-        // The further columns of an export are known.
-        for name in columns.layout.unknown where events.export == nil {
-            columnNames.add(name, line: max(text.place.line - 1, 1))
-        }
-        return events
     }
 
     // MARK: Where reading begins

@@ -22,7 +22,7 @@ struct JSONEvents {
     private static let quotedBytes = 40
 
     private var document = JSONDocument()
-    private var names: ParameterNames
+    private(set) var names: ParameterNames
     /// Arrays that are open, and where the outermost begins.
     private var depth = 0
     private var arrayLine: UInt64 = 0
@@ -44,12 +44,6 @@ struct JSONEvents {
         keepsOtherMembers = options.keepsOtherColumns
         completion = EventCompletion(options)
     }
-
-    /// Names that no parameter has, each once.
-    mutating func takeUnknownNames() -> [UnknownName] { names.take() }
-
-    /// Whether there were more such names than are reported.
-    var hasUnlistedNames: Bool { names.hasUnlisted }
 
     /// nil where the text must go on first, or is over.
     mutating func next(_ text: inout TextWindow) throws(UnreadableFile) -> FileEvent? {

@@ -1,6 +1,6 @@
 import JSON
 
-/// A name in a file that no parameter has.
+/// A column or member that has a value, but no use.
 package struct UnknownName: Equatable, Sendable {
     package let line: UInt64
     package let name: String
@@ -22,19 +22,17 @@ struct ParameterNames {
     /// Further ones are not told.
     static let limit = 20
 
-    /// The members that Daybook adds to the events that it exports.
-    private static let exportedNames: Set<String> = [
+    /// The members and columns that Daybook adds to the events that it exports.
+    static let exportedNames: Set<String> = [
         "start_time_utc", "stop_time_utc", "duration_seconds", "outcome", "outcome_note",
         "outcome_rule", "alerts_suppressed", "sequence", "revision", "recorded_at", "leaf_hash",
-        "written_by", "written_by_name", "current", "compacted", "erased",
+        "written_by", "written_by_name", "current", "compacted", "erased", "recorded_at_utc",
+        "notes_cut", "removed", "reason",
     ]
 
     private let known: [[UInt8]]
     private let assigned: Set<ColumnKey>
-    private var seen: Set<String> = []
-    private var found: [UnknownName] = []
-    /// Whether there were more than `limit`.
-    private(set) var hasUnlisted = false
+    private(set) var found: [UnknownName] = []
 
     /// `assignments` give a use to further names.
     init(_ parameters: [EventParameter], assignments: [ColumnAssignment] = []) {
@@ -48,23 +46,20 @@ struct ParameterNames {
             })
     }
 
-    /// Returns the unknown names that were found since the last call.
-    mutating func take() -> [UnknownName] {
-        defer { found.removeAll() }
-        return found
-    }
-
     /// Looks at the members of the object that `document` holds.
     mutating func check(_ document: JSONDocument, _ bytes: Span<UInt8>, line: UInt64) {
-        guard !hasUnlisted else { return }
         var place = 0
         var name = document.firstChild(of: document.root)
         while let current = name {
-            if !isKnown(current, document, bytes, &place) {
+            if !isKnown(current, document, bytes, &place),
+                Self.isFilled(document.value(of: current), document)
+            {
                 let text: String = document.string(current, from: bytes) ?? ""
+                // The row for a range of expired revisions has no hash.
                 let isExported: Bool =
                     Self.exportedNames.contains(text)
                     && document.member("leaf_hash", of: document.root, in: bytes) != nil
+                    || document.member("first_sequence", of: document.root, in: bytes) != nil
                 if !isExported, assigned.isEmpty || !assigned.contains(ColumnKey(text)) {
                     add(text, line: line)
                 }
@@ -74,9 +69,19 @@ struct ParameterNames {
     }
 
     mutating func add(_ name: String, line: UInt64) {
-        guard !hasUnlisted, seen.insert(name).inserted else { return }
-        hasUnlisted = seen.count > Self.limit
-        if !hasUnlisted { found.append(UnknownName(line: line, name: name.abbreviated)) }
+        guard found.count < Self.limit, case let name = name.abbreviated,
+            !found.contains(where: { $0.name == name })
+        else { return }
+        found.append(UnknownName(line: line, name: name))
+    }
+
+    private static func isFilled(_ value: Int, _ document: JSONDocument) -> Bool {
+        switch document.kind(value) {
+        case .null: false
+        case .string: !document[value].content.isEmpty
+        case .array, .object: document.firstChild(of: value) != nil
+        default: true
+        }
     }
 
     /// Begins at `place`, for events mostly have their members in one order.

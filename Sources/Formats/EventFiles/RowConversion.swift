@@ -9,8 +9,6 @@ package struct RowConversion {
         let isTime: Bool
         /// The start's date column, if this is a stop in one column and the start has two.
         let dateColumn: Int?
-        /// Whether `--columns` has made it the unique_id.
-        let isChosenID: Bool
         /// The parameter's name as a JSON key, with quotes and colon.
         let name: [UInt8]
     }
@@ -23,9 +21,8 @@ package struct RowConversion {
     private let isExport: Bool
     /// The columns of an export with its times in UTC, and their names as JSON.
     private let recordedTimes: [(column: Int, name: [UInt8])]
-    /// Whether flags have chosen columns, but none for a stop.
+    /// Whether ids are derived, but nothing gives a stop. No later import could end these runs.
     private let lacksStop: Bool
-    private var serialID: String?
     private(set) var completion: EventCompletion
     private var document: JSONDocument = .init()
     /// The text of one cell.
@@ -41,7 +38,6 @@ package struct RowConversion {
                 columns: $0.columns, form: $0.parameter.form,
                 isTime: EventParameter.times.contains($0.parameter.name),
                 dateColumn: sharesDate ? start[0] : nil,
-                isChosenID: layout.hasChosenID && $0.parameter.name == EventParameter.uniqueID,
                 name: Array("\"\($0.parameter.name)\":".utf8))
         }
         members = layout.members.map {
@@ -54,25 +50,17 @@ package struct RowConversion {
                 .map { (column: $0, name: Array("\"\(time)_utc\":".utf8)) }
         }
         lacksStop =
-            (options.derivesID || options.keepsOtherColumns) && options.constant("stop_time") == nil
+            options.derivesID && options.constant("stop_time") == nil
             && !layout.fields.contains { $0.parameter.name == "stop_time" }
             && layout.duration == nil && options.constant("duration") == nil
         completion = EventCompletion(options)
     }
 
-    var warnings: [String] {
-        var warnings: [String] = completion.warnings
-        if lacksStop {
-            warnings.append(
-                "no column is the stop_time, so runs without an outcome count as running. Name a "
-                    + "column as the duration, or add --set duration=0s")
-        }
-        if let serialID {
-            warnings.append(
-                "unique_id \(serialID) looks like a serial number: a row of another table with the "
-                    + "same number would replace its event. If so, use --derive-id instead")
-        }
-        return warnings
+    /// See `EventFile.objection`.
+    var objection: String? {
+        guard lacksStop else { return completion.objection }
+        return "has no column for stop_time, so its runs would never end. Name one as stop_time or "
+            + "duration in --columns, or add --set duration=0s"
     }
 
     mutating func event(
@@ -97,9 +85,6 @@ package struct RowConversion {
                 !read([date, last], cells, bytes, after: content.count)
             {
                 return .fault(EventFile.tooLong)
-            }
-            if field.isChosenID, serialID == nil, Self.isSerial(text) {
-                serialID = String(decoding: text, as: UTF8.self)
             }
             // An export has its texts in quotes, until a spreadsheet saves it.
             if field.form == .text, !(isExport && cells[last].isQuoted), Self.isRounded(text[...]) {

@@ -3,7 +3,7 @@ package import Times
 
 /// A column that says how long a run took, from which its stop is computed.
 package enum RunDuration {
-    /// The names that `--columns` has for it. The first reads a number alone as seconds, with a warning.
+    /// The names that `--columns` has for it. The first is for texts that have their unit.
     package static let units: [(name: String, microseconds: Double)] = [
         ("duration", 1e6), ("duration_s", 1e6), ("duration_us", 1), ("duration_ms", 1e3),
         ("duration_min", 60e6),
@@ -15,7 +15,7 @@ package enum RunDuration {
     package static func isTarget(_ name: String) -> Bool { units.contains { $0.name == name } }
 
     /// Whether the text leaves its unit open, as `90` and `1:30` do.
-    static func lacksUnit(_ text: String) -> Bool {
+    package static func lacksUnit(_ text: String) -> Bool {
         !text.contains { $0.isLetter || $0 == "-" } && text.count { $0 == ":" } < 2
     }
 

@@ -12,6 +12,9 @@ struct TableEvents {
     /// Whether the file may still be written, so that a short last row is not whole.
     private let mayGrow: Bool
     private var rows: TableRows
+    /// The columns without a use that have been empty so far.
+    private var unusedColumns: [TableLayout.Named]
+    private(set) var names: ParameterNames = .init([])
     /// Bytes that the current row must have before it is read again.
     private var retryBytes = 0
     /// Whether rows have ended with both CR and LF.
@@ -33,6 +36,10 @@ struct TableEvents {
         mayGrow = options.mayGrow
         let export: ExportRows? = ExportRows(header: columns.names, isResumed: isResumed)
         self.export = export
+        let exported = Set(ParameterNames.exportedNames.map { ColumnKey($0) })
+        unusedColumns = columns.layout.unknown.filter {
+            export == nil || !exported.contains(ColumnKey($0.name))
+        }
         conversion = RowConversion(columns, options, isExport: export != nil)
         rows = TableRows(separator: columns.separator, lineEnd: lineEnd)
         rows.multilineCellLimit = width + Self.surplusCells
@@ -51,7 +58,7 @@ struct TableEvents {
 
     /// `isAtEnd`: every row has been read.
     func warnings(isAtEnd: Bool) -> [String] {
-        var warnings: [String] = conversion.warnings
+        var warnings: [String] = []
         if let line: UInt64 = unclosedQuoteLine {
             warnings.append(
                 "line \(line): missing closing quote; the opening quote is read as text")
@@ -61,12 +68,14 @@ struct TableEvents {
                 "line \(joinedLine): a quoted cell has lines that look like rows. If its "
                     + "quotes are text, several rows are read as one: remove the first quote")
         }
-        if let cutLine {
-            warnings.append(
-                "line \(cutLine): the last row lacks cells and a line end. If the file was cut off, "
-                    + "its last value is incomplete")
-        }
         return warnings + (export?.warnings(isAtEnd: isAtEnd) ?? [])
+    }
+
+    /// See `EventFile.objection`.
+    var objection: String? {
+        cutLine.map {
+            "seems to be cut off: line \($0) lacks cells and a line end. If that row is whole, end its line"
+        } ?? conversion.objection
     }
 
     /// nil where the text must go on first, or is over.
@@ -178,6 +187,7 @@ struct TableEvents {
             rows.cells, text.bytes, line: text.place.line)
         if case .fault(let reason) = content { return fault(&text, reason, to: end) }
         let start = text.place
+        noteUnusedCells(line: start.line)
         if !isEnded, rows.cells.count < width { cutLine = start.line }
         if joinedLine == nil, rows.cells.contains(where: { holdsRow($0, text) }) {
             joinedLine = start.line
@@ -189,6 +199,15 @@ struct TableEvents {
             nextLine: isEnded ? text.place.line : start.line)
         (event.duration, event.row) = (conversion.completion.duration, conversion.completion.row)
         return event
+    }
+
+    private mutating func noteUnusedCells(line: UInt64) {
+        let cells = rows.cells
+        for unused in unusedColumns
+        where unused.column < cells.count && !cells[unused.column].isEmpty {
+            names.add(unused.name, line: line)
+            unusedColumns.removeAll { $0.column == unused.column }
+        }
     }
 
     private func holdsRow(_ cell: TableRows.Cell, _ text: TextWindow) -> Bool {

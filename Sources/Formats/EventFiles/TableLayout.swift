@@ -17,8 +17,6 @@ package struct TableLayout {
     }
 
     package let width: Int
-    /// Whether `--columns` has made a column the unique_id.
-    private(set) var hasChosenID: Bool = false
     /// The parameters that have columns, in the order of those columns.
     package private(set) var fields: [Field] = []
     /// The column with the length of a run, named as in `--columns`.
@@ -27,8 +25,8 @@ package struct TableLayout {
     private(set) var members: [Named] = []
     /// The columns that a derived id covers, sorted by name. The names differ.
     private(set) var identity: [Named] = []
-    /// Names of columns that are not imported, although nobody said so.
-    private(set) var unknown: [String] = []
+    /// The columns that are not imported, although nobody said so.
+    private(set) var unknown: [Named] = []
 
     /// Maps columns by their names in the header.
     package init(header: [String], _ options: EventFile.Options) throws(UnreadableFile) {
@@ -43,8 +41,11 @@ package struct TableLayout {
                 names = both
             }
             for name in names {
-                let columns: [Int] = Self.closest(
-                    keys.indices.filter { keys[$0] == name }, to: assignment, header)
+                let matches: [Int] = keys.indices.filter {
+                    keys[$0] == name
+                        || header[$0].isEmpty && ColumnKey(FurtherColumns.name(at: $0)) == name
+                }
+                let columns: [Int] = Self.closest(matches, to: assignment, header)
                 guard !columns.isEmpty else { throw Self.lacks(assignment.column, header) }
                 guard let target: ColumnTarget = assignment.target else {
                     omitted.formUnion(columns)
@@ -53,7 +54,6 @@ package struct TableLayout {
                 uses.append((target, try Self.single(columns, for: target.parameter, header)))
             }
         }
-        hasChosenID = uses.contains { $0.target.parameter == EventParameter.uniqueID }
         let taken: Set<Int> = omitted.union(uses.map(\.column))
         let needed: [String] = options.neededParameters
         for name in options.parameters.map(\.name)
@@ -70,7 +70,9 @@ package struct TableLayout {
                 (ColumnTarget(parameter: name), try Self.single(columns, for: name, header)))
         }
         let unused: [Int] = arrange(uses, omitted: omitted, names: header, options)
-        unknown = unused.map { header[$0] }.filter { !$0.isEmpty }
+        unknown = unused.map {
+            Named(column: $0, name: header[$0].isEmpty ? FurtherColumns.name(at: $0) : header[$0])
+        }
     }
 
     /// Maps columns by position. A `header`, which may be empty, only supplies their names.

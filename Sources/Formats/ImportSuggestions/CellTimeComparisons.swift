@@ -18,18 +18,6 @@ extension CellTime {
         return begin <= end
     }
 
-    /// The first text whose day depends on the order of day and month; nil if another one shows that order.
-    static func ambiguous(among texts: [String]) -> String? {
-        let open = texts.filter { time($0)?.date.isYearFirst == false }
-        func moments(_ text: String) -> [Timestamp?] {
-            readings.prefix(2).map { reading in time(text).flatMap { try? reading.moment($0) } }
-        }
-        let isShown = open.compactMap(time).contains { time in
-            readings.prefix(2).contains { $0.isContradicted(by: time) }
-        }
-        return isShown ? nil : open.first { moments($0)[0] != moments($0)[1] }
-    }
-
     /// Since 1970, as if a time without an offset were in UTC.
     static func seconds(_ text: String) -> Double? {
         guard let time = time(text) else { return nil }

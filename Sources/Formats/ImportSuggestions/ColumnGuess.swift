@@ -328,17 +328,10 @@ struct ColumnGuess {
             warnings.append(
                 "Daybook cannot tell which zone \(zone) is, so it will refuse these rows. Replace it in the file with an offset such as +05:30."
             )
-        } else if CellTime.time(time)?.namesZone == false {
-            warnings.append(
-                "The times name no zone, so they are read in the application's, which is UTC unless you have set one."
-            )
         }
-        if options.dateOrder == nil,
-            let date = CellTime.ambiguous(
-                among: rows.map { row in start.map { row[$0] }.joined(separator: " ") })
-        {
+        if let column = sources["duration_s"]?.first, hints[column].durationTarget != "duration_s" {
             warnings.append(
-                "The first rows do not show the order of dates such as \(date.abbreviated). State it with --date-order dmy or --date-order mdy."
+                "Durations without a unit are taken as seconds. If they are not, replace duration_s by duration_ms, duration_min or duration_h."
             )
         }
         warnings += table.warnings
@@ -366,6 +359,11 @@ struct ColumnGuess {
     /// The columns of each parameter that has any.
     private func sources() -> [String: [Int]]? {
         guard var sources = times.sources() else { return nil }
+        if let column = sources["duration"]?.first,
+            rows.contains(where: { !$0[column].isEmpty && RunDuration.lacksUnit($0[column]) })
+        {
+            sources["duration_s"] = sources.removeValue(forKey: "duration")
+        }
         let timed = Set(times.all.joined()).union(sources.values.joined())
         let omitted = omissions.map { ColumnKey($0).text }
         var free: [Int] = columns.filter { !timed.contains($0) && !omitted.contains(keys[$0]) }

@@ -107,15 +107,16 @@ struct JSONGuess {
     }
 
     /// A member in `--columns` that no object has, spelt almost like an unused one that suits its use.
-    /// Objects that need no `--columns` are read in any case, as they were when it applied only to tables.
+    /// Objects that need no `--columns` are read in any case, unless a member to leave out would be kept.
     private func typo(_ options: EventFile.Options) -> UnreadableFile? {
-        guard !options.neededParameters.allSatisfy(names.contains) else { return nil }
+        let needsColumns: Bool = !options.neededParameters.allSatisfy(names.contains)
         let keys: [String] = names.map { ColumnKey($0).text }
         let used: [String] = options.assignments.map { ColumnKey($0.column).text }
         // Short names such as `id` and `pid` are alike by chance, and good runs may all lack an `error`.
         for (assignment, key) in zip(options.assignments, used)
         where !keys.contains(key) && !assignment.column.contains(where: ".+".contains)
             && key.count > 4 && !ColumnHints(key).decidesOutcome
+            && (needsColumns || assignment.target == nil && options.keepsOtherColumns)
         {
             let meant = zip(names, keys).first { name, other in
                 let limit: Int = ColumnGuess.secretKeys.contains(other) ? 2 : 1

@@ -1,8 +1,8 @@
 // The end of a job's output.
 //
-// A file stays the job's own descriptor, so that it can seek, sync and see a full disk; its end is read
-// back. A pipe, a socket or /dev/null gets a process that copies to it. That process lives as long as
-// anybody can write, so neither a killed wrapper nor a job in the background meets a closed pipe.
+// A file, a pipe, a socket or /dev/null gets a process that copies to it, so that the record never has
+// what others wrote there. That process lives as long as anybody can write, so neither a killed wrapper
+// nor a job in the background meets a closed pipe.
 // Terminals and other devices are left alone.
 
 #define _GNU_SOURCE
@@ -35,18 +35,15 @@ struct tail {
 };
 
 struct capture {
-    /// Of a file: a descriptor to read it, and its size before the job.
-    int file;
-    off_t start;
-    /// Of a copier. The wrapper shuts `control` down when the job has ended, and the copier closes it
+    /// The wrapper shuts `control` down when the job has ended, and the copier closes it
     /// when it has passed on all that was written until then.
     struct tail *tail;
     pid_t copier;
     int pipe, control;
+    bool is_file;
 };
 
-static struct capture captures[2] = {
-    {.file = -1, .pipe = -1, .control = -1}, {.file = -1, .pipe = -1, .control = -1}};
+static struct capture captures[2] = {{.pipe = -1, .control = -1}, {.pipe = -1, .control = -1}};
 /// Whether both streams go to one place. They then share the first capture, which keeps their order.
 static bool is_merged;
 static char **command_line;
@@ -172,8 +169,7 @@ static void start_copier(struct capture *capture, int stream) {
         close(control[0]);
         return;
     }
-    *capture = (struct capture){
-        .file = -1, .tail = tail, .copier = copier, .pipe = ends[1], .control = control[0]};
+    *capture = (struct capture){.tail = tail, .copier = copier, .pipe = ends[1], .control = control[0]};
 }
 
 static bool is_writable(int stream, struct stat *status) {
@@ -183,14 +179,12 @@ static bool is_writable(int stream, struct stat *status) {
 
 static void prepare(struct capture *capture, int stream, const struct stat *status) {
     bool is_null = S_ISCHR(status->st_mode) && status->st_rdev == makedev(1, 3);
-    if (S_ISFIFO(status->st_mode) || S_ISSOCK(status->st_mode) || is_null) {
-        start_copier(capture, stream);
-        // A job that changes its user may open /dev/stderr again if it could without the copier.
-        if (capture->pipe >= 0 && (status->st_mode & S_IWOTH)) fchmod(capture->pipe, 0622);
-    } else if (S_ISREG(status->st_mode)) {
-        capture->start = status->st_size;
-        capture->file = open(stream == 1 ? "/proc/self/fd/1" : "/proc/self/fd/2", O_RDONLY | O_CLOEXEC);
-    }
+    bool is_file = S_ISREG(status->st_mode);
+    if (!is_file && !is_null && !S_ISFIFO(status->st_mode) && !S_ISSOCK(status->st_mode)) return;
+    start_copier(capture, stream);
+    capture->is_file = is_file;
+    // A job that changes its user may open /dev/stderr again if it could without the copier.
+    if (capture->pipe >= 0 && (status->st_mode & S_IWOTH)) fchmod(capture->pipe, 0622);
 }
 
 void daybook_output_prepare(char **arguments) {
@@ -220,26 +214,16 @@ int daybook_output_drain(int index) {
     return captures[index].control;
 }
 
-int daybook_output_was_discarded(void) {
+int daybook_output_was_discarded(int only_files) {
     for (int i = 0; i < 2; i++)
-        if (captures[i].tail != NULL && captures[i].tail->has_discarded) return 1;
+        if (captures[i].tail != NULL && captures[i].tail->has_discarded && (captures[i].is_file || !only_files))
+            return 1;
     return 0;
-}
-
-static size_t read_back(const struct capture *capture, uint8_t *bytes, uint64_t *total) {
-    struct stat status;
-    if (fstat(capture->file, &status) < 0) return 0;
-    // A file that has shrunk was truncated meanwhile.
-    *total = (uint64_t)(status.st_size - (status.st_size < capture->start ? 0 : capture->start));
-    size_t count = *total < DAYBOOK_OUTPUT_BYTES ? (size_t)*total : DAYBOOK_OUTPUT_BYTES;
-    ssize_t found = pread(capture->file, bytes, count, status.st_size - (off_t)count);
-    return found < 0 ? 0 : (size_t)found;
 }
 
 size_t daybook_output_tail(int index, uint8_t *bytes, uint64_t *total) {
     const struct capture *capture = &captures[index];
     *total = 0;
-    if (capture->file >= 0) return read_back(capture, bytes, total);
     if (capture->tail == NULL) return 0;
     // Not every container has a first process that reaps orphans.
     if (capture->tail->copier_exits) waitpid(capture->copier, NULL, 0);

@@ -89,7 +89,10 @@ package final class JobProcess {
     }
 
     /// After `finishOutput`: whether the job wrote output that could not be passed on.
-    package var wasOutputDiscarded: Bool { daybook_output_was_discarded() != 0 }
+    package var wasOutputDiscarded: Bool { daybook_output_was_discarded(0) != 0 }
+
+    /// After `finishOutput`: whether a file lacks some of the job's output, as on a full disk.
+    package var isOutputFileIncomplete: Bool { daybook_output_was_discarded(1) != 0 }
 
     /// After the job: the task's result; nil after the timeout, which a signal to end shortens.
     package func result<Value>(of task: BackgroundTask<Value>, milliseconds: Int32) -> Value? {

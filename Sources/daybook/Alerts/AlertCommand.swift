@@ -59,7 +59,9 @@ enum AlertCommand {
         if let events = arguments.value("events") {
             var reader = try LocalImport(events, arguments)
             do {
-                return try tryOut(rules, &reader, isJSON: arguments.isSet("json"))
+                let code = try tryOut(rules, &reader, isJSON: arguments.isSet("json"))
+                if let objection = reader.objection { throw objection }
+                return code
             } catch let error as UnreadableFile {
                 throw CommandFailure.unreadable(error, reader.name)
             }

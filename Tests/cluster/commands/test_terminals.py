@@ -169,8 +169,8 @@ class TestCommands:
         box.run("report", "files").expect(0, JOINED)
 
     def test_a_warning_erases_the_progress_line_only_on_a_terminal(self, box):
-        words = ("append", box.root / "unknown.ndjson", "--application", "planox2", "--dry-run")
-        run_on_terminal(box, *words).expect(1, f"{ERASE_LINE}line 2: ")
+        words = ("append", box.root / "unknown.ndjson", "--other-to-notes", "--dry-run")
+        run_on_terminal(box, *words).expect(1, f"{ERASE_LINE}warning: ")
         assert CONTROL.findall(box.run(*words).output) == []
 
 

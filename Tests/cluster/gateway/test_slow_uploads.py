@@ -54,7 +54,7 @@ def relay(listener, port, threads, sockets):
 
 
 def append_slowly(server, path):
-    """The client's kernel takes the whole request at once, and needs 45 s to send it."""
+    """The client's kernel takes the whole request at once, and needs 45 s to send it. A copy sends it only once."""
     path.write_bytes(events("appended", 9))
     with contextlib.ExitStack() as sockets, socket.socket() as listener, ThreadPoolExecutor(32) as threads:
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, PIECE_BYTES)
@@ -63,7 +63,7 @@ def append_slowly(server, path):
         threads.submit(relay, listener, server.port, threads, sockets)
         try:
             return server.run(
-                "append", path, "--wait", "0", "--to", f"http://127.0.0.1:{listener.getsockname()[1]}"
+                "append", path, "--copy", "--wait", "0", "--to", f"http://127.0.0.1:{listener.getsockname()[1]}"
             )
         finally:
             listener.shutdown(socket.SHUT_RDWR)

@@ -179,11 +179,11 @@ def test_the_commands_for_first_setup(terminal, server):
 def test_the_commands_for_clients(terminal, server):
     use_application_token(terminal, server)
     terminal.run(guide('"rows": 1200', "clients"), "action-successful")
-    row = ",Import,fm1,A.fmp12,11/02/2026 08:15:30\n"
+    row = ",Import,fm1,A.fmp12,11/24/2026 08:15:30\n"
     terminal.write("events.csv", f"unique_id,script_name,host_name,file_name,start_time\ncsv-1{row}")
     terminal.write("scripts.csv", f"UUID,Script,Server,file_name,start_time\ncsv-2{row}")
-    terminal.run(guide("events.csv --dry-run", "importing"), "2026-11-02T08:15:30")
-    terminal.run(guide("append events.csv\n", "importing") + guide("scripts.csv", "importing"))
+    terminal.run(guide("events.csv --application planox2 --dry-run", "importing"), "2026-11-24T08:15:30")
+    terminal.run(guide("append events.csv --application planox2\n", "importing") + guide("scripts.csv", "importing"))
     terminal.run(guide("@events.ndjson", "clients"), '"duplicate":false')
     terminal.run(guide("gzip -c", "docs/reference/http-api.md"), '"duplicate":true')
     rows = terminal.run(replaced(guide("from=0&strict", "clients"), {"&follow=true": ""}))

@@ -104,9 +104,14 @@ class TestRevisions:
         rows, _ = export(server, resource="administration", revisions="newest")
         assert rows[: len(before)] == before
 
-    def test_the_command_warns_that_running_alone_finds_finished_runs_too(self, server):
-        assert "--revisions history" in server.run("export", "--filter", "running").stderr
-        assert server.run("export", "--filter", "running", "--revisions", "history").stderr == ""
+    def test_the_command_takes_no_finished_run_for_a_running_one(self, server):
+        def exported(*flags):
+            words = ("export", "--format", "ndjson", "--no-closing-row", "--filter", "host_name:fm1")
+            return names(server.run(*words, *flags).rows)
+
+        for flags in (("--filter", "running"), ("--filter", "outcome:running"), ("-q", "outcome:running")):
+            assert exported(*flags) == ["b1", "b2"], flags
+        assert exported("--filter", "running", "--revisions", "all") == ["a1", "b1", "c1", "b2"]
 
     def test_compacted_revisions_are_counted_or_have_rows(self, server, period_end):
         compact(server)

@@ -48,7 +48,7 @@ def assert_converges(cluster):
 class TestAppendOfAFile:
     def test_append_succeeds_though_the_leader_is_killed(self, cluster):
         leader = cluster.leader()
-        with cluster.spawn("append", EVENTS, token=cluster.token) as append:
+        with cluster.spawn("append", EVENTS, "--date-order", "mdy", token=cluster.token) as append:
             cluster.kill(leader)
             assert append.wait() == 0, append.said()
 
@@ -60,7 +60,7 @@ class TestAppendOfAFile:
 
     def test_appending_the_file_again_adds_nothing(self, cluster):
         before = cluster.replay(token=cluster.token)
-        cluster.run("append", EVENTS, token=cluster.token)
+        cluster.run("append", EVENTS, "--date-order", "mdy", token=cluster.token)
         assert cluster.replay(token=cluster.token) == before
 
     def test_the_killed_leader_gets_the_same_bytes(self, cluster):
@@ -72,7 +72,7 @@ class TestAppendOfAFile:
 class TestAppendOfStandardInput:
     def test_append_succeeds_though_three_leaders_are_killed(self, cluster):
         lines = EVENTS.read_bytes().splitlines(keepends=True)
-        with cluster.spawn("append", "-", token=cluster.token, stdin=subprocess.PIPE) as append:
+        with cluster.spawn("append", "-", "--date-order", "mdy", token=cluster.token, stdin=subprocess.PIPE) as append:
             with append.process.stdin as pipe:
                 for first in range(0, len(lines), 500):
                     pipe.writelines(lines[first : first + 250])

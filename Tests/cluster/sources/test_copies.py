@@ -73,16 +73,19 @@ def test_a_copy_of_random_histories_equals_its_source_and_a_second_one_records_n
     assert_copies(stores, form, export(source, form, form))
 
 
-def test_a_plain_import_warns_and_a_copy_corrects_it_also_after_the_zone_was_changed(stores):
+def test_other_times_need_a_copy_which_corrects_them_also_after_the_zone_was_changed(stores):
     source, target = stores
     source.append(there_and_back("plain"))
     path = export(source, "plain")
-    assert "other times" in target.run("append", path, "--dry-run").stderr
+    for flags in (("--dry-run",), ()):
+        assert "other times" in target.run("append", path, *flags, code=1).stderr
+    assert current(target, "plain") == {}
     assert "T06:00:00.123456Z" in target.run("append", path, "--dry-run", "--copy").stdout
-    done = target.run("append", path, "--json")
-    assert "other times" in done.stderr and "1 event has another current revision" in done.stderr
-    assert (done.json["recorded"], done.json["duplicates"], done.json["not_current"]) == (2, 1, 1)
+    target.append(there_and_back("plain")[:2])
     target.run("application", "update", "planox2", "--time-zone", "America/New_York")
+    done = target.run("append", path, "--json")
+    assert "1 event has another current revision" in done.stderr
+    assert (done.json["duplicates"], done.json["not_current"]) == (3, 1)
     assert_copies(stores, "plain", path)
     target.run("application", "update", "planox2", "--time-zone", "UTC")
     assert source.run("append", path).stderr == ""

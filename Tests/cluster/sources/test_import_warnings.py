@@ -14,27 +14,13 @@ def test_a_duration_after_midnight_follows_the_order_of_the_dates(append):
     done = append(log, *suggested(append, log), "--dry-run", code=1)
     assert "2026-02-02 00:01:00" in done.stdout
     assert "“soon” is not a duration" in done.stdout
-    assert "are read as seconds" in done.stderr
+    assert "are taken as seconds" in append(log, code=1).stderr
 
 
-@pytest.mark.parametrize(
-    ("log", "flags", "text"),
-    [
-        (f"{HEADER}\na,S,h,f,2026-11-24\n{HEADER},stop_time\nb,S,h,f,2026-11-24,\n", (), "1 row with a date"),
-        (f"{HEADER}\nc,S,h,f,2026-11-24\nc,S,h,f,2026-11-25\n", (), "comes again with another start_time"),
-        (f"{HEADER},notes\nd,S,h,f,2026-11-2", (), "If the file was cut off"),
-        (f"{HEADER},pump\ne,S,h,f,2026-11-24,FAIL\n", ("--other-to-notes",), "outcome=pump"),
-        (f"{HEADER}\nf,\x80,h,f,2026-11-24\n".encode("latin1"), ("--encoding", "latin1"), "windows-1252"),
-        (
-            f'{HEADER},notes\r\ng,S,h,f,2026-11-24,"Big\r\nh,S,h,f,2026-11-24,27"\r\n'.replace(",", "\t"),
-            (),
-            "several rows are read as one",
-        ),
-    ],
-)
-def test_what_may_be_misread_gets_a_warning_and_is_still_imported(append, log, flags, text):
+def test_a_cell_that_looks_like_rows_gets_a_warning_and_is_still_imported(append):
+    log = f'{HEADER},notes\r\ng,S,h,f,2026-11-24,"Big\r\nh,S,h,f,2026-11-24,27"\r\n'.replace(",", "\t")
     for more in (("--dry-run",), ()):
-        assert text in append(log, *flags, *more).stderr
+        assert "several rows are read as one" in append(log, *more).stderr
 
 
 def test_a_duration_across_a_clock_change_is_kept(server, append):
@@ -54,7 +40,7 @@ def test_a_second_page_of_wrapped_runs_is_not_dropped_in_silence(append):
 def test_the_advice_after_an_import_with_wrong_flags_restores_the_events_each_time(server, append):
     log = "job,start,error\nAgain,2026-11-24 01:00,301\n"
     right = suggested(append, log)
-    wrong = [*right[:-1], "--application", "planoorder"]
+    wrong = [*right, "--columns", "script_name=job,start_time=start,notes.code=error", "--application", "planoorder"]
 
     def stored():
         (row,) = server.run("search", "--query", "script:Again", "--json").rows
@@ -83,13 +69,6 @@ def test_advice_names_the_column_of_a_renamed_note(append):
     columns = "script_name=job,start_time=start,notes.eror=pump"
     assert "add outcome=pump to --columns" in append(log, *flags, columns).stderr
     assert "1 failed" in append(log, *flags, f"{columns},outcome=pump").stdout
-
-
-@pytest.mark.parametrize(("zone", "offset", "count"), [("UTC", "", 1), ("UTC", "Z", 0), ("Europe/Vienna", "", 0)])
-def test_times_that_become_utc_by_default_get_one_note(server, append, zone, offset, count):
-    server.run("application", "update", "planoorder", "--time-zone", zone)
-    log = HEADER + "".join(f"\n{name},S,h,f,2026-11-24 08:00{offset}" for name in "ab")
-    assert append(log, "--application", "planoorder", "--dry-run").stderr.count("are read as UTC") == count
 
 
 def test_a_list_of_columns_reads_a_table_that_begins_with_a_brace(append):
@@ -238,7 +217,7 @@ def test_a_checkpoint_stays_before_a_key_that_is_half_written(append, tmp_path):
 def test_a_failed_result_beside_a_good_status_gets_a_warning(append):
     log = json.dumps({"at": "2026-11-24 08:00", "status": "completed", "task_result": "Error: " + "no luck " * 40}) + "\n"
     flags = suggested(append, log)
-    assert "add outcome=task_result to --columns" in append(log, *flags, "--dry-run").stderr
+    assert "add outcome=task_result to --columns" in append(log, *flags, "--dry-run", code=1).stderr
 
 
 def test_dated_sections_are_not_taken_for_runs_under_keys(append):

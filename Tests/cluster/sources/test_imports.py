@@ -41,7 +41,7 @@ class Importer:
 
     def pipe(self, path, *flags):
         words = ("append", "-", "--token-file", self.us_token, *flags)
-        return daybook(*words, env=self.box.environment, input=path.read_text()).stderr
+        return daybook(*words, env=self.box.environment, input=path.read_text(), code=None).stderr
 
     def get(self, target):
         return ask(self.box.port, "GET", target, headers=bearer(self.admin), timeout=HANG_SECONDS)
@@ -73,7 +73,7 @@ class TestDateOrders:
         rows = importer.rows("d")
         assert [row["start_time_utc"][:10] for row in rows] == DAY_FIRST_DAYS
         assert tuple(row["start_time"] for row in rows) == DAY_FIRST, "the times as sent"
-        importer.append(path).expect(0, "3 already there").expect(0, "keep their dates")
+        importer.append(path).expect(0, "3 already there")
         assert importer.get("/v1/cluster").json.get("doubted_settings", []) == [], "doubts about settings"
 
     def test_the_last_row_decides_for_earlier_requests_and_the_first_for_later_runs(self, box, importer):
@@ -90,14 +90,15 @@ class TestDateOrders:
         box.run("append", path, "--application", "at").expect(0, "month first (mdy)")
         assert importer.days(path) == DAY_FIRST_DAYS[:2]
 
-    def test_dates_that_contradict_each_other_get_a_warning_and_the_order_of_the_application(self, importer):
+    def test_dates_that_contradict_each_other_need_the_order_of_an_application(self, box, importer):
         path = importer.file("02/11/2026", "24/11/2026", "11/25/2026")
-        importer.append(path).expect(0, "contradict each other: “24/11/2026” in line 2 is day first")
+        box.run("append", path).expect(1, "“24/11/2026” in line 2 and “11/25/2026” in line 3 have different")
+        importer.append(path).expect(0, "read month first")
         assert importer.days(path) == ["2026-02-11", "2026-11-24", "2026-11-25"]
 
     def test_an_order_that_would_make_a_good_event_invalid_is_not_chosen(self, importer):
         path = importer.file({"start_time": "01/12/2026", "stop_time": "02/11/2026"}, "24/11/2026")
-        importer.append(path).expect(0, "contradict each other").expect(0, "2 recorded")
+        importer.append(path).expect(0, "2 recorded")
 
     def test_invalid_dates_dots_short_years_and_other_applications_show_no_order(self, box, importer):
         for application, code, other in (
@@ -113,24 +114,24 @@ class TestDateOrders:
 
 
 class TestOpenOrders:
-    def test_dates_that_may_begin_with_their_year_get_a_warning(self, importer):
+    def test_dates_that_may_begin_with_their_year_are_refused(self, importer):
         path = importer.file("26/11/02 08:00", "26/11/24 08:00", "26/12/01 08:00")
-        result = importer.append(path, "--dry-run").expect(0, "--date-order ymd")
-        assert "shows" not in result.output
+        importer.append(path).expect(1, "--date-order dmy or --date-order ymd")
         importer.append(path, "--date-order", "ymd").expect(0, "3 recorded")
         assert importer.days(path) == DAY_FIRST_DAYS
-        assert "--date-order ymd" in importer.pipe(importer.file("26/11/02")), "no warning on a pipe"
+        assert "--date-order ymd" in importer.pipe(importer.file("26/11/02"))
         path = importer.file("02/11/26", "24/11/31")
         result = importer.append(path).expect(0, "day first (dmy)")
         assert "ymd" not in result.output
 
-    def test_a_date_against_the_order_of_its_application_gets_a_warning_beside_others(self, box, importer):
-        path = importer.file("02/11/2026", {"start_time": "24/11/2026", "application": "us"})
-        box.run("append", path).expect(0, "“24/11/2026” in line 2 is day first, which contradicts")
+    def test_each_application_of_a_file_has_its_own_order(self, box, importer):
+        rows = (("02/11/2026", "us"), ("02/11/2026 06:00", "at"), ("11/02/2026", "jp"), ("11/24/2026", "jp"))
+        path = importer.file(*({"start_time": date, "application": slug} for date, slug in rows))
+        box.run("append", path).expect(0)
+        assert importer.days(path) == ["2026-02-11", "2026-11-02", "2026-11-02", "2026-11-24"]
 
-    def test_a_pipe_gets_a_warning_and_the_date_order_flag_decides(self, importer):
-        said = importer.pipe(importer.file(*DAY_FIRST))
-        assert "cannot be checked in advance" in said and "use --date-order dmy" in said, said
+    def test_a_pipe_stops_where_it_disproves_its_order_and_the_date_order_flag_decides(self, importer):
+        assert "later ones are day first: use --date-order dmy" in importer.pipe(importer.file(*DAY_FIRST))
         path = importer.file(*DAY_FIRST)
         assert importer.pipe(path, "--date-order", "dmy") == "", "what it says"
         assert importer.days(path) == DAY_FIRST_DAYS
@@ -148,17 +149,6 @@ class TestOpenOrders:
 
 
 class TestOlderGateway:
-    def test_a_gateway_that_ignores_the_order_gets_a_warning_or_nothing_if_it_was_stated(self, importer, to):
-        path = importer.file(*DAY_FIRST)
-        importer.append(path, *to, "--date-order", "dmy").expect(1, "too old for --date-order")
-        assert importer.days(path) == [], "what is recorded"
-        importer.append(path, *to).expect(0, "ignores the order dmy")
-
-    def test_a_dry_run_reports_the_order_that_an_older_gateway_uses(self, importer, to):
-        result = importer.append(importer.file(*DAY_FIRST), *to, "--dry-run")
-        result.expect(0, "line 1 are read month first")
-        assert "read day first" not in result.output
-
     def test_a_checkpoint_gets_a_warning_at_a_gateway_that_names_no_log(self, importer, to):
         path, checkpoint = importer.file({}), ("--checkpoint", importer.box.root / "named-checkpoint")
         importer.append(path, *checkpoint).expect(0, "1 recorded")

@@ -78,11 +78,7 @@ ROWS = [
         {"tab-1": FIRST, "tab-2": SECOND},
         flags=("--columns", "unique_id,script_name,host_name,file_name,start_time,stop_time"),
     ),
-    Row(
-        "optional-names-misspelt.ndjson",
-        {"na-1": {"stop_time": None, "notes": None}},
-        ("did you mean stop_time?", "did you mean notes?"),
-    ),
+    Row("optional-names-misspelt.ndjson", says=("--columns stop_time=stopTime,notes=Notes",), code=1),
     Row("time-no-seconds.ndjson", {"ti-6": times("2026-11-02T08:15:00")}),
     Row("time-offset-without-colon.ndjson", {"ti-5": times("2026-11-02T08:15:30")}),
     Row("time-narrow-nbsp-before-pm.ndjson", {"ti-4": times("2026-11-02T20:15:30")}),

@@ -116,10 +116,9 @@ def test_a_time_beside_a_duration_is_the_end_unless_its_name_or_overlaps_say_oth
 
 def test_a_nested_member_is_read_but_not_left_out(append):
     log = json.dumps({"job": "A", "at": "2026-11-24 08:00", "stats": {"took": {"s": 90}, "pin": 7}})
-    flags = [*suggested(append, log), "--columns", "script_name=job,start_time=at,duration_s=stats.took.s,=stats.pin"]
-    done = append(log, *flags, "--dry-run")
-    assert "2026-11-24 08:01:30" in done.stdout
-    assert "no member stats.pin to leave out" in done.stderr and "stats.took" not in done.stderr
+    flags = [*suggested(append, log), "--columns", "script_name=job,start_time=at,duration_s=stats.took.s"]
+    assert "2026-11-24 08:01:30" in append(log, *flags, "--dry-run").stdout
+    assert "no member stats.pin to leave out" in append(log, *flags, "--columns", "=stats.pin", code=1).stderr
 
 
 @pytest.mark.parametrize(
@@ -232,7 +231,7 @@ def test_no_other_column_hides_a_failure(append, log):
 def test_the_advice_for_a_flag_of_zeros_and_ones_makes_it_decide(append):
     log = "at,backup_ok\n2026-11-24 08:00,0\n"
     flags = [*suggested(append, log), "--dry-run"]
-    assert "add notes.success=backup_ok to --columns" in append(log, *flags).stderr
+    assert "add notes.success=backup_ok to --columns" in append(log, *flags, code=1).stderr
     assert "1 failed" in append(log, *flags, "--columns", "start_time=at,notes.success=backup_ok").stdout
 
 
@@ -254,11 +253,11 @@ def test_a_row_below_the_header_is_not_taken_for_it(append, row):
 
 
 @pytest.mark.parametrize(
-    ("durations", "warns"), [("1.200 1,5", True), ("950 1.200", True), ("1.200 2.317", False), ("1.200 3 0.125", False)]
+    ("durations", "is_refused"), [("1.200 1,5", True), ("950 1.200", True), ("1.200 2.317", False), ("1.200 3 0.125", False)]
 )
-def test_a_point_that_may_separate_thousands_gets_a_warning(append, durations, warns):
+def test_a_point_that_may_separate_thousands_is_refused(append, durations, is_refused):
     log = "started;job;duration_s\n" + "".join(f"2026-11-24 08:00;A;{text}\n" for text in durations.split())
-    assert ("such as 1.200" in append(log, *suggested(append, log), "--dry-run").stderr) == warns
+    assert ("such as 1.200" in append(log, *suggested(append, log), "--dry-run", code=int(is_refused)).stderr) == is_refused
 
 
 @pytest.mark.parametrize(
@@ -269,7 +268,7 @@ def test_a_part_that_fails_only_in_later_rows_is_named_with_advice_that_works(ap
         json.dumps({"at": "2026-11-24 08:00", "steps": {"copy": {name: value}}}) + "\n" for value in (good, bad)
     )
     flags = [*suggested(append, first), "--dry-run"]
-    advice = re.search(r"add (\S+) to --columns", append(first + second, *flags).stderr)[1]
+    advice = re.search(r"add (\S+) to --columns", append(first + second, *flags, code=1).stderr)[1]
     assert "1 ok, 1 failed" in append(first + second, *flags, "--columns", f"start_time=at,{advice}").stdout
 
 
@@ -301,7 +300,7 @@ def test_a_time_on_another_clock_is_no_stop(append):
 
 def test_numbers_under_a_header_that_ends_in_time_are_a_duration(append):
     log = "start,job,wait_time,build_time\n2026-11-24 08:00,A,3,1.5\n"
-    assert suggested(append, log)[1].endswith(",duration=build_time")
+    assert suggested(append, log)[1].endswith(",duration_s=build_time")
 
 
 @pytest.mark.parametrize(("status", "outcomes"), [("bad_input", "2 ok, 1 failed"), ("skipped", "3 ok, 0 failed")])
@@ -324,6 +323,7 @@ def test_a_status_fails_its_run_also_without_the_other_columns(append, status):
     log = f"start,job,status,rows\n2026-11-24 08:00,A,ok,5\n2026-11-24 09:00,A,{status},2\n"
     flags = suggested(append, log)
     flags.remove("--other-to-notes")
+    flags += ["--columns", "=rows"]
     assert "1 ok, 1 failed" in append(log, *flags, "--dry-run").stdout
 
 
@@ -381,10 +381,10 @@ def test_the_correction_of_a_typo_keeps_the_other_flags(append):
     assert shlex.split(said.partition("add these flags: ")[2].splitlines()[0]) == flags
 
 
-def test_rows_that_replace_the_events_of_another_table_say_so(append):
+def test_rows_with_the_keys_of_another_table_are_told_to_derive_theirs(append):
     flags = ["--columns", "unique_id=n,script_name=job,start_time=at", "--set", "host_name=h", "--set", "file_name=f"]
-    logs = [f"n,job,at\n4711,{job},2026-11-24 08:00\n" for job in "AB"]
-    assert ["1 row has replaced an event" in append(log, *flags).stderr for log in logs] == [False, True]
+    append("n,job,at\n4711,A,2026-11-24 08:00\n", *flags)
+    assert "take unique_id out of --columns" in append("n,job,at\n4711,B,2026-11-24 08:00\n", *flags, code=1).stderr
 
 
 def test_a_counted_or_negated_word_fails_no_run(append):
@@ -428,7 +428,6 @@ def test_a_run_in_progress_has_no_stop(append):
         ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the start, leave out stop_time"),
         ("at,job,took\n2026-11-24,A,5s\n", "If it is the end, name it as stop_time too"),
         ("at,job\n2026-11-24 08:00,A\n2026-11-24 09:00,\n", "empty in 1 of the first 2 rows. Such rows get script_name=backup."),
-        ("at,job\n2026-11-24 08:00,A\n", "The times name no zone"),
         ("at,job\n2026-11-24 08:00,A\n", "Check the names of job, host and file"),
         ("at,job,failed\n2026-11-24 08:00,A,2\n", "failed (“2”) fails a run"),
         ('{"at":"2026-11-24 08:00","job":"A","errors":["late"]}\n', "errors (“[\"late\"]”) fails a run"),

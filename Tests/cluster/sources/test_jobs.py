@@ -6,6 +6,7 @@ import os
 import random
 import select
 import shlex
+import resource
 import signal
 import socket
 import subprocess
@@ -145,12 +146,33 @@ def test_any_bytes_pass_through_all_three_streams(site):
     assert site.note("merged")["output"] == in_order, "the recorded output"
 
 
-def test_a_job_writes_to_a_file_or_device_itself_and_so_sees_a_full_disk(site):
+def test_the_record_lacks_what_others_write_to_the_same_file(site):
     log = site.directory / "log"
     log.write_text("earlier\n")
     with log.open("ab") as file:
-        site.run("file", ["sh", "-c", "test -f /dev/stdout && echo new"], stdout=file, stderr=file)
-    assert (log.read_text(), site.note("file")["output"]) == ("earlier\nnew\n", "new\n"), "file and note"
+        job = ["sh", "-c", 'echo foreign >> "$0"; echo out; echo error >&2', str(log)]
+        site.run("file", job, stdout=file, stderr=file)
+    assert (log.read_text(), site.note("file")["output"]) == ("earlier\nforeign\nout\nerror\n", "out\nerror\n")
+
+
+def test_a_file_that_cannot_take_the_output_fails_the_command(site):
+    def limit_files():
+        resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+
+    with (site.directory / "log").open("ab") as file:
+        file.truncate(1 << 20)
+        assert site.run("limited", ["echo", "lost"], stdout=file, preexec_fn=limit_files).returncode == 1
+    assert (site.note("limited")["outcome"], site.note("limited")["output_discarded"]) == ("failed", True)
+
+
+def test_a_token_that_may_only_create_records_start_and_stop(site):
+    token = site.directory / "create.token"
+    site.server.run("token", "create", "--application", "planox2", "--permission", "audit_events_fmp/create", "--out", token)
+    assert site.run("least", ["true"], env={"DAYBOOK_TOKEN_FILE": str(token)}).stderr == b""
+    assert [row["outcome"] for row in site.revisions("least")] == ["running", "ok"]
+
+
+def test_a_job_writes_to_a_device_itself_and_so_sees_that_it_is_full(site):
     with open("/dev/full", "wb") as full:
         assert site.run("full", ["echo", "lost"], stdout=full).returncode == 1, (
             "the exit code with a full disk"

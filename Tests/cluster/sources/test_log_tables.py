@@ -292,9 +292,9 @@ class TestDates:
         stops = [row["stop_time_utc"][:16] for row in rows(box)]
         assert stops == ["2026-11-03T00:10", "2026-11-03T09:10"]
 
-    def test_on_a_pipe_the_date_of_such_a_run_gets_the_same_warning_as_any_other(self, box):
+    def test_on_a_pipe_the_date_of_such_a_run_has_the_order_of_the_application(self, box):
         command_line = f"head -2 night.csv | daybook append - {' '.join(FLAGS)} --application mixed"
-        shell(box, command_line).expect(0, "1 already there").expect(0, "a pipe cannot be checked")
+        shell(box, command_line).expect(0, "1 already there")
 
     @pytest.mark.usefixtures("both_orders")
     @pytest.mark.parametrize("form", ["csv", "ndjson"])
@@ -327,4 +327,4 @@ def test_a_member_of_json_is_left_out_like_a_column(box):
     path = write(box, "users.ndjson", json.dumps(event("json", User="bob", Password="hush")))
     box.run("append", path, *OMISSION, *OTHERS).expect(0, "1 recorded")
     assert rows(box)[-1]["notes"] == [{"User": "bob"}]
-    box.run("append", path, "--columns", "=Pasword", *OTHERS, "--dry-run").expect(0, "no member Pasword")
+    box.run("append", path, "--columns", "=Pasword", *OTHERS, "--dry-run").expect(1, "no member Pasword")

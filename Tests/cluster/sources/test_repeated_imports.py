@@ -81,17 +81,6 @@ def test_a_token_that_cannot_replay_still_imports(server, append, tmp_path):
     assert "2 recorded" in done.stdout and done.stderr == ""
 
 
-def test_dates_whose_order_nothing_shows_are_pointed_out_before_and_after(append):
-    log = "at,job\n03/04/2026 08:00,Order\n"
-    assert "do not show the order of dates such as 03/04/2026" in append(log, code=1).stderr
-    flags = suggested(append, log)
-    assert "“03/04/2026 08:00” in line 2 are read month first" in append(log, *flags).stdout
-    assert "are read" not in append(log, *flags).stdout
-    assert "are read" not in append(log.replace("08:", "09:"), *flags, "--date-order", "dmy").stdout
-    assert "do not show" not in append(log, "--date-order", "dmy", code=1).stderr
-    assert "do not show" not in append(log + "13/04/2026 08:00,Order\n", code=1).stderr
-
-
 def test_a_mistyped_application_gets_no_advice_to_go_on(append):
     done = append(table(runs_of("Typo")), *flags_for(), "--application", "planx2", code=1)
     assert "--application planx2" in done.stderr and "--from-line" not in done.stderr

@@ -23,7 +23,7 @@ def proxy(server):
             response = ask(server.port, self.command, self.path, body, headers, HANG_SECONDS)
             answers = response.body.split(b"\n")
             for position, line in enumerate(body.splitlines()):
-                if b'"damaged"' in line:
+                if b'"damaged"' in line and b"expected_revision" not in line:
                     answers[position] = NOT_READY
             text = b"\n".join(answers)
             self.send_response(response.status)

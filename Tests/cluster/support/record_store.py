@@ -75,14 +75,14 @@ def add_events(store: Cluster) -> None:
     first, more, receipt = (store.directory / name for name in ("first.ndjson", "more.ndjson", "receipt.tar"))
     first.write_bytes(b"".join(lines[:COMPACTED_LINES]))
     more.write_bytes(b"".join(later))
-    store.run("append", first, token=store.token)
+    store.run("append", first, "--date-order", "mdy", token=store.token)
     store.run("hold", "add", held, "--reason", "case 1")
     store.run("erase", erased, "--reason", "request 1", "--wait", "--receipt", receipt)
     store.run("user", "delete", "deleted@example.com", "--wait")
     store.run("compact", "--wait")
     store.run("hold", "add", "--case", "4711", "--script", "Payroll", "--reason", "audit")
     store.run("retention", "set", "--policy", "expire:36500", "--every", "365d", "--confirm")
-    store.run("append", more, token=store.token)
+    store.run("append", more, "--date-order", "mdy", token=store.token)
 
 
 def add_readers(store: Cluster) -> None:

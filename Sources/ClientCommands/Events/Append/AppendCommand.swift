@@ -10,7 +10,8 @@ package enum AppendCommand {
             summary: "import events from a JSON, CSV or FileMaker file",
             details: """
                 Try --dry-run first: it shows how the file is read. Importing a file again is safe,
-                because events that are already recorded are skipped.
+                because events that are already recorded are skipped. A file that could be misread is
+                refused, with the flags that settle it.
 
                 Each event needs the fields unique_id, script_name, host_name, file_name and start_time.
                 If your columns have other names, Daybook suggests a list for --columns. It may have:
@@ -32,7 +33,7 @@ package enum AppendCommand {
                     "note in FILE how far the import got, and continue from there"),
                 .toggle(
                     "copy",
-                    "give events the current revisions and times of an export, also over newer revisions"
+                    "let rows replace newer revisions and other scripts' runs, and keep an export's times"
                 ).withoutVariable,
                 .value(
                     "anew", "LABEL",
@@ -70,7 +71,7 @@ package enum AppendCommand {
         let saved = try checkpoint?.read() ?? AppendCheckpoint.Place()
         var start = fromLine.map { AppendCheckpoint.Place(nextLine: $0, file: nil) } ?? saved
         let client = try HTTPClient(arguments, records: true)
-        let plan = try ImportPlan(arguments, client: client, waitSeconds: wait)
+        let plan = try ImportPlan(arguments, options, client: client, waitSeconds: wait)
         if let fromLine, fromLine > 1 {
             // The skipped lines must not count as recorded in another log.
             let consequence: String =

@@ -27,9 +27,10 @@ package struct AppendRun: ~Copyable {
     private(set) var rows: RowTally
     private var earlier: EarlierImport = .init()
     private var outdated: OutdatedRows
-    /// The lines of the window that get other times than their export states, and the first that was recorded.
-    private var misreadLines: [UInt64] = []
-    private var misreadLine: UInt64?
+    /// The place behind the last row that was taken from the input.
+    private var readPlace: AppendCheckpoint.Place = .init()
+    /// The place in front of the first row that is left for the next import.
+    private var unfinishedPlace: AppendCheckpoint.Place?
     /// Everything in front of it is recorded or refused.
     private(set) var place = AppendCheckpoint.Place()
 
@@ -53,7 +54,8 @@ package struct AppendRun: ~Copyable {
         place = start
         do {
             try skip(to: start)
-            if held != nil { try plan.prepare(&reader) }
+            readPlace = place
+            if let line = held?.line { try plan.prepare(&reader, firstLine: line) }
             if plan.isOwnExport { try countAsRecorded() } else { try sendAll() }
         } catch let refusal as ServiceRefusal {
             if refusal.isOtherLog {
@@ -75,9 +77,8 @@ package struct AppendRun: ~Copyable {
                 "and \(totals.refused - UInt64(Self.reportLimit)) more refused events\n")
         }
         totals.skipped = reader.skippedRows
-        place = outdated.resumePlace ?? place
+        place = resumePlace
         rows.printWarnings()
-        if let misreadLine { Warnings.print(TimeComparison.warning(line: misreadLine)) }
         if failure == nil {
             totals.notCurrent += outdated.count
             outdated.printWarnings()
@@ -88,7 +89,7 @@ package struct AppendRun: ~Copyable {
                 )
             }
         }
-        explainDuplicates(isResumed: start.nextLine > 1)
+        explainDuplicates()
         if start.nextLine <= 1, failure == nil {
             earlier.warn(rows, plan.preview, isDryRun: false)
         }
@@ -103,20 +104,18 @@ package struct AppendRun: ~Copyable {
 
     /// The summary of the import, for a terminal.
     var summary: String {
-        // Only an order that neither a flag nor the file has given can be a surprise.
-        let dates = plan.dateOrder == nil && totals.recorded > 0 ? plan.dateNote : ""
+        let dates = totals.recorded > 0 ? plan.dateNote : ""
         return dates + rows.text(skipped: totals.skipped) + totals.details + totals.text
     }
 
-    private mutating func explainDuplicates(isResumed: Bool) {
+    /// Where the next import must begin.
+    private var resumePlace: AppendCheckpoint.Place {
+        let settled = outdated.resumePlace ?? place
+        return unfinishedPlace.flatMap { $0.nextLine <= settled.nextLine ? $0 : nil } ?? settled
+    }
+
+    private mutating func explainDuplicates() {
         guard !plan.isOwnExport else { return }
-        if totals.duplicates > 0 || isResumed, plan.dateOrder != nil, plan.ambiguousDate != nil,
-            totals.events > 0
-        {
-            tell(
-                "rows that are already there keep their dates. If those were misread, post "
-                    + "the events again with dates such as 2026-11-02")
-        }
         rows.explainEarlierEvents(application: plan.application)
         // A scheduled import of a growing log meets the same rows each time, and cron would mail this.
         if StandardStream.error.isTerminal || totals.duplicates == totals.unreadable,
@@ -182,30 +181,36 @@ package struct AppendRun: ~Copyable {
     /// Reads events until the window is full, the input is at its end, or, where somebody writes
     /// the input right now, nothing more has come.
     private mutating func fill() throws {
-        defer { for name in reader.takeUnknownNames() { tell(name.warning) } }
         var byteCount = 0
         while true {
             let mayWait = reader.isFile || window.isEmpty
-            var next = held.take()
-            if next == nil { next = try reader.next(mayWait: mayWait) }
-            guard let next else { return }
-            if plan.skips(next) { continue }
-            let event = plan.apply(to: next)
-            if window.isEmpty { plan.beginRequest() }
-            byteCount += event.byteCount + 1
-            let hasRoom =
-                window.isEmpty || window.count < Self.eventLimit && byteCount <= Self.byteLimit
-            guard hasRoom, !plan.isOrderChanging else {
-                held = next
-                return
+            if held == nil { held = try reader.next(mayWait: mayWait) }
+            guard let next = held else { return }
+            if plan.skips(next) {
+                held = nil
+                continue
             }
-            window.append(event)
+            if let event = try plan.apply(to: next) {
+                if window.isEmpty { plan.beginRequest() }
+                byteCount += event.byteCount + 1
+                let hasRoom =
+                    window.isEmpty || window.count < Self.eventLimit && byteCount <= Self.byteLimit
+                guard hasRoom, !plan.isOrderChanging else { return }
+                window.append(event)
+            } else {
+                totals.unfinished += 1
+                unfinishedPlace = unfinishedPlace ?? readPlace
+            }
+            held = nil
+            readPlace = AppendCheckpoint.Place(nextLine: next.nextLine, file: next.next)
         }
     }
 
     private mutating func sendWindow() throws {
+        if !window.isEmpty, let objection = reader.objection { throw objection }
+        try plan.checkRecordedIDs()
         var events = Array(window)
-        misreadLines = try plan.compareTimes(of: &events).map { events[$0].line }
+        try plan.compareTimes(of: &events)
         window = events[...]
         let lines = window.compactMap {
             if case .event(let bytes) = $0.content { bytes } else { nil }
@@ -308,7 +313,6 @@ package struct AppendRun: ~Copyable {
         case .recorded(_, let isRevision):
             rows.add(event, isRevision: isRevision)
             outdated.add(event, posted, plan, at: place)
-            if misreadLine == nil, misreadLines.contains(event.line) { misreadLine = event.line }
             if isRevision || posted.substitute != nil {
                 earlier.addKnownRow()
             } else {
@@ -335,7 +339,7 @@ package struct AppendRun: ~Copyable {
 
     private mutating func keepCheckpoint(isLast: Bool) throws(SystemError) {
         guard checkpoint != nil else { return }
-        var place = outdated.resumePlace ?? place
+        var place = resumePlace
         place.log = poster.poster.client.log
         place.flags = checkpoint?.flags
         try checkpoint?.write(place, now: Clock.monotonicNanoseconds(), isLast: isLast)
@@ -346,15 +350,5 @@ package struct AppendRun: ~Copyable {
         totals.notRecorded += UInt64(window.count) + (held == nil ? 0 : 1)
         guard reader.isFile else { return }
         while (try? reader.next(mayWait: true)) != nil { totals.notRecorded += 1 }
-    }
-}
-
-extension UnknownName {
-    /// The warning about the ignored name, with a spelling suggestion.
-    var warning: String {
-        let names = EventParameter.all.map(\.name)
-        let nearest = Spelling.nearest(to: name.lowercased(), among: names)
-        return "line \(line): “\(name)” is not a parameter and is ignored"
-            + (nearest.map { "; did you mean \($0)?" } ?? "")
     }
 }

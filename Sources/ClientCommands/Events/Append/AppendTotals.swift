@@ -18,6 +18,8 @@ struct AppendTotals: Equatable {
     var madeCurrent: UInt64 = 0
     var refused: UInt64 = 0
     var notRecorded: UInt64 = 0
+    /// Runs that may still get a stop, and with it another derived id. They are not among `events`.
+    var unfinished: UInt64 = 0
     /// Rows above the header, which are no events.
     var skipped: UInt64 = 0
     var lastSequence: UInt64?
@@ -49,11 +51,12 @@ struct AppendTotals: Equatable {
         }
     }
 
-    /// Lines about rows that were already there, but not as searches show their events.
+    /// Lines about rows that searches do not show as the file has them.
     var details: String {
         [
             (unreadable, "recorded before, but removed by a compaction"),
             (notCurrent, "already there, but another revision is current"),
+            (unfinished, "left for the next import, to wait for a stop_time"),
             (madeCurrent, "made current with a new revision"),
         ].filter { $0.0 > 0 }.map { "\(Counted.text($0, "row was", "rows were")) \($1).\n" }
             .joined()
@@ -88,6 +91,7 @@ struct AppendTotals: Equatable {
         if unreadable > 0 { object.member("unreadable", unreadable, to: &line) }
         if notCurrent > 0 { object.member("not_current", notCurrent, to: &line) }
         if madeCurrent > 0 { object.member("made_current", madeCurrent, to: &line) }
+        if unfinished > 0 { object.member("unfinished", unfinished, to: &line) }
         object.member("refused", refused, to: &line)
         object.member("not_recorded", notRecorded, to: &line)
         object.name("seconds", to: &line)

@@ -1,9 +1,13 @@
+import CommandLine
 package import Records
 import Times
 
 package typealias DateOrder = TimeConventions.DateOrder
 
-/// Evidence of the order of day and month in the dates of one application's events.
+/// Decides one order for the dates of one application's events in a file.
+///
+/// Of the orders that fit all dates, it takes the only one, else the one that somebody chose, else
+/// the one that puts the newest ambiguous date within two days of now.
 struct DateEvidence {
     /// A time as it stands in the file.
     struct Sample: CustomStringConvertible {
@@ -13,87 +17,123 @@ struct DateEvidence {
         var description: String { "“\(text)” in line \(line)" }
     }
 
-    /// The application's setting, or the order that the user gave instead.
-    let expected: DateOrder
-    /// For each order, the first date that can only be read in it.
-    private(set) var requires: [DateOrder: Sample] = [:]
-    /// The first date that is a different day in each order.
-    private(set) var ambiguous: Sample?
-    /// The first date that is yet another day if it begins with its year, such as 26/11/02.
-    private var shortYear: Sample?
-    private var excludesYearFirst = false
-
-    init(expected: DateOrder) { self.expected = expected }
-
-    var isEmpty: Bool { requires.isEmpty && ambiguous == nil }
-
-    /// The order that all dates fit, if some date fits no other.
-    var onlyOrder: (order: DateOrder, sample: Sample)? {
-        guard requires.count == 1, let (order, sample) = requires.first, order != .yearFirst else {
-            return nil
-        }
-        return (order, sample)
+    /// The dates that one order reads differently from another.
+    private struct Difference {
+        let first: Sample
+        /// The latest of them, as the first of the two orders reads it.
+        var newest: Timestamp
+        var isRecent: Bool
     }
 
-    /// A date that may begin with its year, in a file that is not month first as it was expected to be.
-    var possiblyYearFirst: Sample? {
-        guard expected == .monthFirst, !excludesYearFirst, onlyOrder?.order == .dayFirst else {
-            return nil
-        }
-        return shortYear
-    }
+    private static let recentMicroseconds: Int64 = 2 * 86_400_000_000
+
+    /// The application's order if somebody has set it, or that of `--date-order`.
+    let chosen: DateOrder?
+    /// For each order, the first date that does not fit it.
+    private var misfits: [DateOrder: Sample] = [:]
+    private var differences: [DateOrder: [DateOrder: Difference]] = [:]
+    /// The last result of `settle`, and the orders that would have read the dates until then differently.
+    private var settled: (order: DateOrder, rivals: [DateOrder: Difference])?
+
+    init(chosen: DateOrder?) { self.chosen = chosen }
 
     /// Takes an event's start time and, if it has one, its stop time. Invalid times show nothing.
-    mutating func add(_ texts: [[UInt8]], line: UInt64) {
+    mutating func add(_ texts: [[UInt8]], line: UInt64, now: Timestamp) {
         let times = Self.parsed(texts)
         guard times.count == texts.count, !times.isEmpty else { return }
+        let readings = DateOrder.allCases.compactMap { order in
+            Self.moments(times, order).map { (order: order, moments: $0) }
+        }
+        guard !readings.isEmpty else { return }
         func sample(_ index: Int) -> Sample {
             Sample(line: line, text: String(decoding: texts[index], as: UTF8.self))
         }
-        let monthFirst = Self.moments(times, .monthFirst)
-        if expected == .yearFirst, case let own = Self.moments(times, expected), own != monthFirst {
-            if own != nil { require(.yearFirst, sample(0)) }
-            return
+        for order in DateOrder.allCases where misfits[order] == nil {
+            // A stop before its start may be a typo, which does not overrule a choice.
+            let isValid =
+                readings.contains { $0.order == order }
+                || order == chosen && Self.moments([times[0]], order) != nil
+            let index: Int? = isValid ? times.firstIndex { !fits($0, order) } : 0
+            misfits[order] = index.map(sample)
         }
-        let shown = times.map(Self.order)
-        for (index, order) in shown.enumerated() {
-            if let order { require(order, sample(index)) }
-        }
-        let dayFirst = Self.moments(times, .dayFirst)
-        if dayFirst != nil, !excludesYearFirst {
-            let yearFirst = Self.moments(times, .yearFirst)
-            excludesYearFirst = yearFirst == nil
-            if yearFirst != dayFirst, yearFirst != monthFirst { shortYear = shortYear ?? sample(0) }
-        }
-        guard shown.allSatisfy({ $0 == nil }), monthFirst != dayFirst else { return }
-        if monthFirst != nil, dayFirst != nil {
-            ambiguous = ambiguous ?? sample(0)
-        } else if Self.moments(times, expected) != nil {
-            // The other order would make it invalid. The reverse proves nothing: it may be a typo.
-            require(expected.ofDayAndMonth, sample(0))
+        for own in readings {
+            for other in readings where other.moments != own.moments {
+                let (start, known) = (own.moments[0], differences[own.order]?[other.order])
+                if let known, known.newest >= start { continue }
+                differences[own.order, default: [:]][other.order] = Difference(
+                    first: known?.first ?? sample(0), newest: start,
+                    isRecent: abs(start.microseconds - now.microseconds) <= Self.recentMicroseconds)
+            }
         }
     }
 
-    /// Why some dates may be misread in `order`; nil if nothing suggests it.
-    /// `hasOtherApplications`: the file has dates of further applications, which may be misread too.
-    func warning(readAs order: DateOrder, hasOtherApplications: Bool) -> String? {
-        let used = order.ofDayAndMonth
-        if let day = requires[.dayFirst], let month = requires[.monthFirst] {
-            return "the dates contradict each other: \(day) is day first, \(month) is month first. "
-                + "Dates that fit both orders are read \(used.phrase)"
+    private func fits(_ time: WrittenTime, _ order: DateOrder) -> Bool {
+        guard !time.date.isYearFirst else { return true }
+        let isDotted = time.date.separator == UInt8(ascii: ".")
+        if order == .yearFirst { return time.date.isShort && (!isDotted || chosen == order) }
+        if chosen == .yearFirst, time.date.isShort, (try? time.civil(.yearFirst)) != nil {
+            return false
         }
-        let other: DateOrder = used == .dayFirst ? .monthFirst : .dayFirst
-        guard let sample = requires[other] else { return nil }
-        guard let ambiguous else {
-            guard hasOtherApplications else { return nil }
-            return
-                "\(sample) is \(other.phrase), which contradicts its application's date order. "
-                + "Dates that fit "
-                + "both orders are read in the order of their own application. If that is wrong, "
-                + "use --date-order \(other.slug)"
+        return !Self.reading(order).isContradicted(by: time)
+    }
+
+    /// The order for the dates so far; nil if they have none, but each shows its own. Throws if it
+    /// is open, or differs from one in which ambiguous dates may have been sent.
+    mutating func settle() throws(CommandFailure) -> DateOrder? {
+        guard let order = try decide() else { return nil }
+        if let settled, let sample = settled.rivals[order]?.first {
+            throw Self.refusal(
+                "dates such as \(sample) were read \(settled.order.phrase), but later ones are "
+                    + order.phrase, [order])
         }
-        return "\(sample) is \(other.phrase), but dates such as \(ambiguous) are read "
-            + "\(used.phrase). If that is wrong, use --date-order \(other.slug)"
+        settled = (order, differences[order] ?? [:])
+        return order
+    }
+
+    /// Throws if the dates show that `chosen` would misread some of them.
+    func requireChosenOrder() throws(CommandFailure) {
+        guard let chosen, let order = try decide(), let misfit = misfits[chosen],
+            let sample = differences[chosen]?[order]?.first
+        else { return }
+        throw Self.refusal(
+            "\(misfit) is not \(chosen.phrase), so dates such as \(sample) would be misread",
+            [order])
+    }
+
+    private func decide() throws(CommandFailure) -> DateOrder? {
+        let valid = DateOrder.allCases.filter { misfits[$0] == nil }
+        if let chosen, valid.isEmpty || valid.contains(chosen) { return chosen }
+        if valid.isEmpty, let day = misfits[.monthFirst], let month = misfits[.dayFirst] {
+            guard let sample = differences[.monthFirst]?[.dayFirst]?.first else { return nil }
+            throw Self.refusal(
+                "\(day) and \(month) have different orders, and dates such as \(sample) fit both",
+                [.monthFirst, .dayFirst])
+        }
+        for order in valid where valid.allSatisfy({ prevails(order, over: $0) }) { return order }
+        let samples = valid.flatMap { order in valid.compactMap { differences[order]?[$0]?.first } }
+        throw Self.refusal(
+            "dates such as \(samples[0]) may be \(valid.map(\.phrase).joined(separator: " or "))",
+            valid)
+    }
+
+    /// Whether both orders give the same dates, or only the first a recent one.
+    private func prevails(_ order: DateOrder, over other: DateOrder) -> Bool {
+        guard let own = differences[order]?[other] else { return true }
+        return own.isRecent && differences[other]?[order]?.isRecent == false
+    }
+
+    private static func refusal(_ reason: String, _ orders: [DateOrder]) -> CommandFailure {
+        let flags = orders.map { "--date-order \($0.slug)" }.joined(separator: " or ")
+        return CommandFailure(.refused, Printable.text("\(reason): use \(flags)"))
+    }
+
+    /// A sentence on how dates that fit both orders of day and month were read; nil without any.
+    var note: String? {
+        guard let order = settled?.order, case let other = order.opposite,
+            let sample = differences[order]?[other]?.first
+        else { return nil }
+        let proof = misfits[order] == nil ? misfits[other].map { ", as \($0) shows" } : nil
+        return "Dates such as \(sample) are read \(order.phrase) (\(order.slug))\(proof ?? "")."
     }
 
     /// The orders in which `texts` are the `recorded` moments, give or take the offset of a zone.
@@ -113,17 +153,6 @@ struct DateEvidence {
 
     private static func parsed(_ texts: [[UInt8]]) -> [WrittenTime] {
         texts.compactMap { try? WrittenTime($0.span, 0..<$0.count) }
-    }
-
-    private mutating func require(_ order: DateOrder, _ sample: @autoclosure () -> Sample) {
-        if requires[order] == nil { requires[order] = sample() }
-    }
-
-    /// The order that a valid date has whatever the setting is.
-    private static func order(of time: WrittenTime) -> DateOrder? {
-        guard (try? reading(.monthFirst).moment(time)) != nil else { return nil }
-        if reading(.monthFirst).isContradicted(by: time) { return .dayFirst }
-        return reading(.dayFirst).isContradicted(by: time) ? .monthFirst : nil
     }
 
     /// Start and stop as a gateway reads them in `order`; nil if it would refuse them.
@@ -147,8 +176,7 @@ struct DateEvidence {
 }
 
 extension DateOrder {
-    /// The order of dates that end in their year.
-    var ofDayAndMonth: DateOrder { self == .yearFirst ? .monthFirst : self }
+    fileprivate var opposite: DateOrder { self == .dayFirst ? .monthFirst : .dayFirst }
 
     var phrase: String {
         switch self {

@@ -18,15 +18,16 @@ struct DryRun: ~Copyable {
     private var earlier: EarlierImport = .init()
     private var batch: [FileEvent] = []
     private var batchBytes = 0
-    /// The first row of an export that would get other times.
-    private var misreadLine: UInt64?
+    /// Counts only the rows that would be left for the next import.
+    private var totals: AppendTotals = .init()
     private var eventCount: UInt64 = 0
     private var refusedCount: UInt64 = 0
 
     init(_ arguments: Arguments, _ options: EventFile.Options, waitSeconds: UInt64) throws {
         let reader = try EventReader(arguments.positional[0], options, from: nil)
         let plan = try ImportPlan(
-            arguments, client: try HTTPClient(arguments, records: true), waitSeconds: waitSeconds)
+            arguments, options, client: try HTTPClient(arguments, records: true),
+            waitSeconds: waitSeconds)
         self.preview = plan.preview
         self.isJSON = arguments.isSet("json")
         self.reader = reader
@@ -44,9 +45,10 @@ struct DryRun: ~Copyable {
             }
         } catch let refused as EventPreview.Refused {
             throw refused.failure
+        } catch let refusal as ServiceRefusal {
+            throw refusal.failure
         }
         rows.printWarnings()
-        if let misreadLine { Warnings.print(TimeComparison.warning(line: misreadLine)) }
         if fromLine <= 1 { earlier.warn(rows, preview, isDryRun: true) }
         if !isJSON, !plan.isOwnExport { StandardStream.output.write(conclusion) }
         return refusedCount > 0 ? .refused : .done
@@ -57,7 +59,7 @@ struct DryRun: ~Copyable {
         if next == nil {
             Warnings.print("warning: \(reader.name) has no events")
         } else {
-            try plan.prepare(&reader)
+            try plan.prepare(&reader, firstLine: fromLine)
         }
         guard !plan.isOwnExport else { return }
         if !isJSON {
@@ -75,7 +77,7 @@ struct DryRun: ~Copyable {
     }
 
     private mutating func add(_ event: FileEvent) throws {
-        let applied: FileEvent = plan.apply(to: event)
+        guard let applied = try plan.apply(to: event) else { return totals.unfinished += 1 }
         if plan.isOrderChanging { try checkBatch() }
         plan.beginRequest()
         batch.append(applied)
@@ -86,8 +88,9 @@ struct DryRun: ~Copyable {
     }
 
     private mutating func checkBatch() throws {
-        for name in reader.takeUnknownNames() { Warnings.print(name.warning) }
-        let misread = try plan.compareTimes(of: &batch)
+        if !batch.isEmpty, let objection = reader.objection { throw objection }
+        try plan.checkRecordedIDs()
+        try plan.compareTimes(of: &batch)
         var contents: [[UInt8]] = []
         for case .event(let content) in batch.map(\.content) { contents.append(content) }
         var results: ArraySlice<EventPreview.Result> = []
@@ -96,12 +99,11 @@ struct DryRun: ~Copyable {
             plan.validate(response.head)
             results = response.results[...]
         }
-        for (position, event) in batch.enumerated() {
+        for event in batch {
             switch event.content {
             case .fault(let reason): show(event.line, .refused(reason, coded: reason))
             case .event:
                 if case .event? = results.first {
-                    if misreadLine == nil, misread.contains(position) { misreadLine = event.line }
                     rows.add(event)
                     earlier.add(event, order: plan.requestOrder)
                 } else {
@@ -128,7 +130,7 @@ struct DryRun: ~Copyable {
     }
 
     private var conclusion: String {
-        var text = "\n" + plan.dateNote + rows.text(skipped: reader.skippedRows)
+        var text = "\n" + plan.dateNote + rows.text(skipped: reader.skippedRows) + totals.details
         text += "\(Counted.text(eventCount, "event")) read, none recorded."
         guard refusedCount > 0 else { return text + "\n" }
         let limit = AppendRun.reportLimit

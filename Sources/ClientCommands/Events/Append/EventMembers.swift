@@ -34,6 +34,13 @@ package struct EventMembers {
         [text("start_time"), text("stop_time")].compactMap(\.self).map(unescaped)
     }
 
+    /// The names that tell one script from another.
+    var script: [String] {
+        [text("script_name"), text("file_name")].map {
+            String(decoding: $0.map(unescaped) ?? [], as: UTF8.self)
+        }
+    }
+
     var isExported: Bool { member("start_time_utc") != nil }
 
     /// Whether it is a row of an export in JSON, where a late start has `"current":false`.

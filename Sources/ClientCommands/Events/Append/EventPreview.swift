@@ -15,7 +15,10 @@ package struct EventPreview {
     }
 
     /// The gateway refused the whole request, and would do so again.
-    package struct Refused: Error { package let failure: CommandFailure }
+    package struct Refused: Error {
+        package let failure: CommandFailure
+        let isNotFound: Bool
+    }
 
     let client: HTTPClient
     /// How long to retry a request.
@@ -63,7 +66,8 @@ package struct EventPreview {
         }
         guard let refusal = response.refusal else { return (response.head, response.body) }
         let older = CommandFailure(.refused, "the gateway is too old for --dry-run: upgrade it")
-        throw Refused(failure: refusal.code == 405 ? older : refusal.failure)
+        throw Refused(
+            failure: refusal.code == 405 ? older : refusal.failure, isNotFound: refusal.code == 404)
     }
 }
 
@@ -82,9 +86,6 @@ extension HTTPRequest {
 }
 
 extension HTTPResponseHead {
-    /// Whether the gateway used the request's `date_order`. Up to release 0.2 it is ignored.
-    var confirmsDateOrder: Bool { value("daybook-date-order") != nil }
-
     /// Whether receipts say if their revision is not current, or compacted. Up to release 0.4 they do not.
     var marksReceipts: Bool { value("daybook-receipts") != nil }
 

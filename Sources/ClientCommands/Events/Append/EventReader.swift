@@ -1,3 +1,4 @@
+import Bytes
 import CommandLine
 import EventFiles
 import ImportSuggestions
@@ -28,6 +29,7 @@ struct EventReader: ~Copyable {
     var size: UInt64? { input.size }
     /// How the file is read; known behind the first event.
     var summary: String { file.summary }
+    var isTable: Bool { file.isTable }
     var skippedRows: UInt64 { file.skippedRows }
 
     init(
@@ -61,15 +63,21 @@ struct EventReader: ~Copyable {
     }
 
     /// Shows all events of a regular file to `visit`, from line 1; `next` then continues as before.
-    mutating func scan(_ visit: (FileEvent) -> Void) throws {
+    /// Returns the `objection` to the whole file.
+    @discardableResult
+    mutating func scan(_ visit: (FileEvent) throws -> Void) throws -> CommandFailure? {
         let saved = (file, isAtEnd, consumedBytes)
         try input.rewind()
         (file, isAtEnd, consumedBytes) = (EventFile(options, advisor: .suggestingFlags), false, 0)
+        var failure: (any Error)?
         do {
-            while let event = try next(mayWait: true) { visit(event) }
+            while let event = try next(mayWait: true) { try visit(event) }
         } catch is UnreadableFile {
             // It is reported when the events before it have been sent.
+        } catch {
+            failure = error
         }
+        let found: CommandFailure? = objection
         alteredExport = file.alteredExport
         (file, isAtEnd, consumedBytes) = saved
         try input.rewind()
@@ -81,9 +89,16 @@ struct EventReader: ~Copyable {
             }
             left -= UInt64(piece.count)
         }
+        if let failure { throw failure }
+        return found
     }
 
-    mutating func takeUnknownNames() -> [UnknownName] { file.takeUnknownNames() }
+    /// Why the events so far must not be sent: they may be misread, or would lose values.
+    var objection: CommandFailure? {
+        (file.objection ?? UnknownName.objection(to: file.unknownNames, options)).map {
+            CommandFailure(.refused, Printable.text("\(name) \($0)"))
+        }
+    }
 
     private mutating func nextThatCame() throws -> FileEvent? {
         if let event = try file.next() { return event }
@@ -103,5 +118,27 @@ struct EventReader: ~Copyable {
         try input.rewind()
         file = EventFile(options, advisor: .suggestingFlags)
         (isAtEnd, consumedBytes, hasChanged) = (false, 0, true)
+    }
+}
+
+extension UnknownName {
+    /// Names the columns, and the flags that keep them or leave them out; nil without any.
+    static func objection(to names: [UnknownName], _ options: EventFile.Options) -> String? {
+        guard !names.isEmpty else { return nil }
+        let fields = EventParameter.all.map(\.name).filter { $0 != EventParameter.token }
+        // Punctuation does not count in a name, but these signs would end it.
+        let columns = names.map { $0.name.filter { !",=".contains($0) } }
+        let uses = columns.compactMap { column in
+            Spelling.nearest(to: column.lowercased(), among: fields).map { "\($0)=\(column)" }
+        }
+        let list = ShellWord.quoted(uses.joined(separator: ","))
+        let placing = options.columns == nil ? "--columns \(list)" : "\(list) to --columns"
+        let omissions = ShellWord.quoted(columns.map { "=" + $0 }.joined(separator: ","))
+        return "has values that no field takes, in "
+            + names.map { "“\($0.name)” (line \($0.line))" }.joined(separator: ", ") + ". "
+            + (uses.isEmpty ? "" : "If fields are meant, add \(placing). ")
+            + "To keep the values in the notes, add --other-to-notes. To leave them out"
+            + (options.derivesID ? ", which gives a table's rows other derived ids" : "")
+            + ", add --columns \(omissions)"
     }
 }

@@ -121,8 +121,10 @@ package struct TimeComparison {
         + "in UTC. Before programs post to this cluster, set both as in the source with `daybook "
         + "application update`. Otherwise their times shift, and a repeated start reopens its run"
 
-    static func warning(line: UInt64) -> String {
-        "warning: rows such as line \(line) get other times here than the export states, because the time "
-            + "zone or date order differs. To keep the export's times, run the command with --copy"
+    static func refusal(line: UInt64) -> CommandFailure {
+        CommandFailure(
+            .refused,
+            "rows such as line \(line) would get other times here than the export states, because the "
+                + "time zone or date order differs. To keep the export's times, add --copy")
     }
 }

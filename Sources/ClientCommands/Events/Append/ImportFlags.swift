@@ -13,7 +13,7 @@ package enum ImportFlags {
             variable: "DAYBOOK_APPEND_APPLICATION"),
         .value(
             "date-order", "ORDER",
-            "how to read 02/11/2026: mdy, dmy or ymd (default: detected from the file, else the application's)",
+            "how to read 02/11/2026: mdy, dmy or ymd (needed if neither the file nor its application says)",
             variable: "DAYBOOK_APPEND_DATE_ORDER"),
         .value(
             "columns", "NAMES",
@@ -33,6 +33,7 @@ package enum ImportFlags {
         var options = EventFile.Options(parameters: EventParameter.all)
         options.encoding = arguments.value("encoding")
         options.mayGrow = arguments.value("checkpoint") != nil
+        options.firstLine = try fromLine(arguments) ?? 1
         options.derivesID = arguments.isSet("derive-id")
         options.keepsRepeats = arguments.isSet("keep-repeats")
         if options.keepsRepeats, !options.derivesID {
@@ -57,7 +58,7 @@ package enum ImportFlags {
         return options
     }
 
-    static func columns(_ arguments: Arguments) throws -> ColumnNames? {
+    private static func columns(_ arguments: Arguments) throws -> ColumnNames? {
         do throws(UnreadableFile) {
             guard let text: String = try columnsText(arguments) else { return nil }
             return try ColumnNames(text, EventParameter.all)

@@ -8,12 +8,15 @@ import Records
 import Times
 
 // Invariants: the date order changes no text of an event, so a repeated import is a duplicate. One
-// order holds for the whole run, except for rows of an export, which show their own. A run and its dry run use the same plan.
+// order holds for each application, except for rows of an export, which show their own. A run and its
+// dry run use the same plan. Whatever refuses a regular file does so before its first event is sent.
 
 /// Decides for which application an import is recorded, and in which order its dates are read.
 struct ImportPlan {
-    /// Applications of one file whose dates are checked. With more, the file gets a warning.
+    /// Applications of one file whose dates are checked. With more, the file needs `--date-order`.
     private static let applicationLimit = 100
+    /// How long after its start a run without a stop may still get one.
+    private static let unfinishedMicroseconds: Int64 = 86_400_000_000
 
     /// How the gateway reads events that name a certain application, or none.
     private struct Settings {
@@ -21,6 +24,9 @@ struct ImportPlan {
         var application: String?
         var dateOrder = DateOrder.monthFirst
     }
+
+    /// What an application's row says; nil for what is not chosen, or not shown to the token.
+    private typealias Conventions = (zone: String?, order: String?)
 
     let preview: EventPreview
     var suppressesAlerts: Bool { preview.suppressesAlerts }
@@ -39,59 +45,59 @@ struct ImportPlan {
     private(set) var lateStarts: LateStarts = .init()
     let application: String?
     private let statedOrder: DateOrder?
-    /// The date order of the file; nil leaves the order to each event's application.
-    private(set) var dateOrder: DateOrder? {
-        didSet { (requestOrder, eventOrder) = (dateOrder, dateOrder) }
-    }
     /// The date orders of the current request and of the last event read.
     private(set) var requestOrder: DateOrder?
     private var eventOrder: DateOrder?
     /// Whether stops have the date of their start.
     private let sharesDate: Bool
-    /// Whether a gateway has ignored `dateOrder`.
-    private var isOrderIgnored = false
-    private var isScanned = false
+    private var checks: RowChecks
+    /// The last line that `checks` has seen before the first request.
+    private var checkedLine: UInt64 = 0
+    private let derivesID: Bool
     private var members = EventMembers()
     /// Settings by the event's application name. nil: the gateway refuses that name.
     private var settings: [String: Settings?] = [:]
     private var evidence: [String: DateEvidence] = [:]
-    /// The names of applications' time zones, by slug.
-    private var zones: [String: String?] = [:]
-    /// Whether the note on UTC is still due. A scheduled import does not get it, or cron would mail it each time.
-    private var notesUTC: Bool
+    /// By slug.
+    private var conventions: [String: Conventions] = [:]
     private var warnings = Warnings()
 
     /// Throws unless the gateway would honour `--no-alerts`.
-    init(_ arguments: Arguments, client: HTTPClient, waitSeconds: UInt64) throws {
-        preview = EventPreview(
+    init(
+        _ arguments: Arguments, _ options: EventFile.Options, client: HTTPClient,
+        waitSeconds: UInt64
+    ) throws {
+        let preview = EventPreview(
             client: client, waitSeconds: waitSeconds,
             suppressesAlerts: arguments.isSet("no-alerts"))
+        self.preview = preview
+        checks = RowChecks(options, preview, isCopy: arguments.isSet("copy"))
+        derivesID = options.derivesID
         application = try ImportFlags.application(arguments)
         isCopy = arguments.isSet("copy")
         renewalLabel = arguments.value("anew")
         guard renewalLabel != "" else { throw UsageError("--anew needs a label, such as 2") }
-        notesUTC = arguments.isSet("dry-run") || StandardStream.error.isTerminal
         statedOrder = try ImportFlags.dateOrder(arguments)
-        sharesDate = try ImportFlags.columns(arguments)?.sharesDate ?? false
-        (dateOrder, requestOrder, eventOrder) = (statedOrder, statedOrder, statedOrder)
+        sharesDate = options.columns?.sharesDate ?? false
+        (requestOrder, eventOrder) = (statedOrder, statedOrder)
         if suppressesAlerts { try requireSuppression() }
     }
 
     // MARK: Before the first request
 
-    /// Checks the flags with the gateway, and reads the dates of a regular file.
-    mutating func prepare(_ reader: inout EventReader) throws {
+    /// Checks the flags with the gateway, and all of a regular file. Rows before `firstLine` only show
+    /// how the file is read.
+    mutating func prepare(_ reader: inout EventReader, firstLine: UInt64) throws {
         settings[application ?? ""] = try ask(application: application ?? "")
-        if let statedOrder { try requireSupport(of: statedOrder) }
+        checks.isTable = reader.isTable
         guard reader.isFile else { return }
-        try reader.scan { event in
+        let objection = try reader.scan { event in
             guard members.read(event) else { return }
             if isCopy { lateStarts.add(members, line: event.line) }
             if recordedOrders.isEmpty, let name = nameForEvent {
-                noteDates(of: name, line: event.line)
+                try noteDates(of: name, line: event.line)
             }
         }
-        isScanned = true
         if let export: AlteredExport = reader.alteredExport,
             try ExportOrigin.isThisCluster(export, preview)
         {
@@ -101,31 +107,18 @@ struct ImportPlan {
                     + "if rows were edited")
             return
         }
-        let dated = evidence.values.filter { !$0.isEmpty }
-        // One application's dates say nothing about another's.
-        guard statedOrder == nil, settings.count < Self.applicationLimit, dated.count == 1,
-            let (order, sample) = dated[0].onlyOrder,
-            dated[0].ambiguous != nil || order != dated[0].expected
-        else {
-            for slug in evidence.keys.sorted() { warnOfDates(of: slug) }
-            return
+        if let objection { throw objection }
+        for slug in evidence.keys.sorted() {
+            if statedOrder != nil { try evidence[slug]?.requireChosenOrder() }
+            _ = try evidence[slug]?.settle()
         }
-        dateOrder = order
-        let setting = dated[0].expected
-        if order != setting {
-            do {
-                validate(try preview.results(of: [Self.probe("")], dateOrder: order).head)
-            } catch is EventPreview.Refused {
-                // The response to the first events will show it.
-            }
+        var lastLine: UInt64 = 0
+        try reader.scan { event in
+            lastLine = event.line
+            if event.line >= firstLine, !skips(event) { _ = try apply(to: event) }
         }
-        guard !isOrderIgnored, dated[0].possiblyYearFirst == nil else {
-            for slug in evidence.keys.sorted() { warnOfDates(of: slug) }
-            return
-        }
-        Warnings.print(
-            "dates are read \(order.phrase) (\(order.slug)), as \(sample) shows"
-                + (order == setting ? "" : "; the gateway's default for them is \(setting.slug)"))
+        try checkRecordedIDs()
+        checkedLine = lastLine
     }
 
     /// Has the gateway read a date that shows its order. Throws if it refuses `--application`.
@@ -166,19 +159,6 @@ struct ImportPlan {
             .refused, "nothing was recorded: the gateway is too old for --no-alerts; upgrade it")
     }
 
-    private func requireSupport(of order: DateOrder) throws {
-        do {
-            let head = try preview.results(of: [Self.probe("")], dateOrder: order).head
-            if head.confirmsDateOrder { return }
-        } catch let refused as EventPreview.Refused {
-            throw refused.failure
-        }
-        throw CommandFailure(
-            .refused,
-            "the gateway is too old for --date-order: upgrade it, or set the order with "
-                + "`daybook application update`")
-    }
-
     private static func probe(_ application: String) -> [UInt8] {
         var event: [UInt8] = []
         var object = JSONObjectWriter(to: &event)
@@ -202,16 +182,21 @@ struct ImportPlan {
         return true
     }
 
-    /// Gives a copy's rows the times of their source. Without `--copy`, returns the positions of those that differ.
-    mutating func compareTimes(of events: inout [FileEvent]) throws -> [Int] {
-        guard hasExportedRows else { return [] }
+    /// Call it before events are sent. Throws if one would replace the run of another script.
+    mutating func checkRecordedIDs() throws { try checks.checkRecordedIDs() }
+
+    /// Gives a copy's rows the times of their source. Without `--copy`, throws if those differ.
+    mutating func compareTimes(of events: inout [FileEvent]) throws {
+        guard hasExportedRows else { return }
         let comparison = TimeComparison(preview: preview)
         do {
             let contents = events.map {
                 if case .event(let bytes) = $0.content { bytes } else { [UInt8]() }
             }
             let misread = try comparison.misread(contents, order: requestOrder)
-            guard isCopy else { return misread.keys.sorted() }
+            if !isCopy, let position = misread.keys.min() {
+                throw TimeComparison.refusal(line: events[position].line)
+            }
             if !misread.isEmpty, !hasConvertedTimes {
                 hasConvertedTimes = true
                 Warnings.print(TimeComparison.conversionNote)
@@ -222,11 +207,11 @@ struct ImportPlan {
         } catch let refused as EventPreview.Refused {
             if isCopy { throw refused.failure }
         }
-        return []
     }
 
-    /// The event as it is to be sent. Warns of what no scan has seen: a pipe, or lines added since.
-    mutating func apply(to original: FileEvent) -> FileEvent {
+    /// The event as it is to be sent; nil if it is left for the next import. Throws for what no scan
+    /// has seen: a pipe, or lines added since.
+    mutating func apply(to original: FileEvent) throws -> FileEvent? {
         var event: FileEvent = original
         eventOrder = requestOrder
         guard members.read(event) else { return event }
@@ -252,44 +237,58 @@ struct ImportPlan {
         }
         let recorded: [DateOrder] = recordedOrders
         if recorded.isEmpty {
-            if !members.timesInAnyOrder.isEmpty { eventOrder = dateOrder }
-            if let slug = noteDates(of: name, line: event.line) { warnOfDates(of: slug) }
+            if statedOrder == nil, let slug = try noteDates(of: name, line: event.line) {
+                eventOrder = try evidence[slug]?.settle()
+            }
         } else if recorded != DateOrder.allCases, requestOrder.map(recorded.contains) != true {
             eventOrder = recorded[0]
         }
         let order = eventOrder ?? settings[name]??.dateOrder ?? .monthFirst
         let slug: String = settings[name]??.application ?? name
-        if notesUTC, !(isCopy && members.isExported), !slug.isEmpty, members.lacksOffset,
-            zoneName(of: slug) == "UTC"
-        {
-            notesUTC = false
-            Warnings.print(
-                "note: times without an offset are read as UTC. If they are local, set the zone "
-                    + "before they are recorded: daybook application update \(ShellWord.quoted(slug)) --time-zone ZONE"
-            )
-        }
         let zone: ZoneRules? =
-            event.duration == nil ? nil : zoneName(of: slug).flatMap { TimeZones.ofThisMachine[$0] }
+            event.duration == nil
+            ? nil : conventions(of: slug).zone.flatMap { TimeZones.ofThisMachine[$0] }
         event = members.finishing(event, sharesDate: sharesDate, order: order, zone: zone)
-        guard let application else { return event }
-        return members.event(event, application: application)
+        let isDerived =
+            derivesID && members.uniqueID.starts(with: EventParameter.derivedIDPrefix.utf8)
+        if isDerived, mayStillRun(in: slug, order) { return nil }
+        if let application { event = members.event(event, application: application) }
+        if event.line > checkedLine { try checks.add(event, isDerived: isDerived) }
+        return event
     }
 
-    /// nil if the gateway does not say.
-    private mutating func zoneName(of slug: String) -> String? {
-        if let known = zones[slug] { return known }
-        guard zones.count < Self.applicationLimit else { return nil }
+    /// Whether the event in `members` has no stop, and started in the last day. With its stop, it
+    /// would get another derived id.
+    private mutating func mayStillRun(in slug: String, _ order: DateOrder) -> Bool {
+        guard !members.isExported, case let times = members.times, times.count == 1,
+            case let text = times[0], let written = try? WrittenTime(text.span, 0..<text.count)
+        else { return false }
+        var own = TimeConventions()
+        (own.dateOrder, own.timeZone) = (order, conventions(of: slug).zone ?? own.timeZone)
+        guard let start = try? TimeReading(own, zones: .ofThisMachine).moment(written) else {
+            return false
+        }
+        return abs(Clock.wallMicroseconds() - start.microseconds) < Self.unfinishedMicroseconds
+    }
+
+    private mutating func conventions(of slug: String) -> Conventions {
+        if let known = conventions[slug] { return known }
+        guard conventions.count < Self.applicationLimit else { return (nil, nil) }
         let read = IdempotentRequest.post("/api/v1/applications/read", [("slug", slug)])
-        let name = [read, HTTPRequest(target: "/v1/self")].lazy.compactMap {
-            [preview] request -> String? in
-            guard let response = try? JSONAnswer(try preview.client.answer(to: request)) else {
-                return nil
-            }
-            let root = response.document.root
-            return response.optionalText("time_zone", response.member("data", root) ?? root)
-        }.first
-        zones.updateValue(name, forKey: slug)
-        return name
+        var found: Conventions = (nil, nil)
+        for request in [HTTPRequest(target: "/v1/self"), read] where found.zone == nil {
+            guard let response = try? JSONAnswer(try preview.exchange(request).body),
+                case let root = response.document.root,
+                case let row = response.member("data", root) ?? root,
+                response.optionalText("slug", row) ?? response.optionalText("application", row)
+                    == slug
+            else { continue }
+            found = (
+                response.optionalText("time_zone", row), response.optionalText("date_order", row)
+            )
+        }
+        conventions[slug] = found
+        return found
     }
 
     /// Whether the last event needs a request of its own, because its dates have another order.
@@ -313,7 +312,7 @@ struct ImportPlan {
 
     /// Adds the dates of the event in `members` to its application's evidence, and returns the slug.
     @discardableResult
-    private mutating func noteDates(of name: String, line: UInt64) -> String? {
+    private mutating func noteDates(of name: String, line: UInt64) throws -> String? {
         var times = members.timesInAnyOrder
         guard !times.isEmpty else { return nil }
         // Until it is moved, such a stop makes the event invalid in every order.
@@ -324,44 +323,28 @@ struct ImportPlan {
         }
         if settings[name] == nil {
             guard settings.count < Self.applicationLimit else {
-                warnings.printOnce(
-                    "the input names too many applications: the dates of further ones are not "
-                        + "checked"
-                )
-                return nil
+                guard statedOrder == nil else { return nil }
+                throw CommandFailure(
+                    .refused,
+                    "the input names too many applications to check their dates: use --date-order")
             }
-            // If the gateway is gone, sending the events will fail too.
-            settings.updateValue(try? ask(application: name), forKey: name)
+            settings.updateValue(try ask(application: name), forKey: name)
         }
         guard let found = settings[name] ?? nil else { return nil }
         let slug = found.application ?? name
-        let expected = statedOrder ?? found.dateOrder
-        evidence[slug, default: DateEvidence(expected: expected)].add(times, line: line)
+        if evidence[slug] == nil {
+            // A gateway also reads month first while no order is chosen.
+            let isChosen = found.dateOrder != .monthFirst || conventions(of: slug).order != nil
+            evidence[slug] = DateEvidence(chosen: statedOrder ?? (isChosen ? found.dateOrder : nil))
+        }
+        evidence[slug]?.add(
+            times, line: line, now: Timestamp(microseconds: Clock.wallMicroseconds()))
         return slug
-    }
-
-    private mutating func warnOfDates(of slug: String) {
-        guard let dates = evidence[slug] else { return }
-        let order = dateOrder ?? dates.expected
-        if !isScanned, statedOrder == nil, let sample = dates.ambiguous {
-            warnings.printOnce(
-                "a pipe cannot be checked in advance: dates such as \(sample) are read "
-                    + "\(order.ofDayAndMonth.phrase). State the order with --date-order")
-        }
-        if statedOrder == nil, let sample = dates.possiblyYearFirst {
-            warnings.printOnce(
-                "dates such as \(sample) may be day first or year first, and are not read year "
-                    + "first. State the order with --date-order dmy or --date-order ymd")
-        }
-        let hasOthers = statedOrder == nil && evidence.count > 1
-        if let text = dates.warning(readAs: order, hasOtherApplications: hasOthers) {
-            warnings.printOnce(text)
-        }
     }
 
     // MARK: Responses
 
-    /// Warns if the gateway ignored the date order, and that changes a date.
+    /// Notes what the gateway has ignored.
     mutating func validate(_ head: HTTPResponseHead) {
         if suppressesAlerts, !head.confirmsSuppressedAlerts { isSuppressionIgnored = true }
         if isCopy || renewalLabel != nil, !head.marksReceipts {
@@ -370,34 +353,12 @@ struct ImportPlan {
                     + "may differ from the file. Upgrade it, run `daybook upgrade finish`, and import again"
             )
         }
-        if requestOrder != dateOrder, !head.confirmsDateOrder {
-            warnings.printOnce(
-                "the gateway is too old to be told the order of the export's dates, and reads "
-                    + "them by its own setting")
-        }
-        guard let dateOrder, !head.confirmsDateOrder else { return }
-        isOrderIgnored = true
-        for (_, dates) in evidence.sorted(by: { $0.key < $1.key }) {
-            guard let sample = dates.ambiguous, statedOrder != nil || dates.expected != dateOrder
-            else { continue }
-            warnings.printOnce(
-                "the gateway is too old and ignores the order \(dateOrder.slug), so dates such as "
-                    + "\(sample) are read by its own setting. Upgrade it, or use "
-                    + "`daybook application update SLUG --date-order \(dateOrder.slug)`")
-        }
     }
 
-    /// A line for the result; empty unless a date fits both orders.
+    /// Lines for the result, about dates that fit several orders. Empty with `--date-order`.
     var dateNote: String {
-        ambiguousDate.map { Printable.text("Dates such as \($0) are read \($1.phrase).") + "\n" }
-            ?? ""
-    }
-
-    /// The first date that fits both orders, and how it is read.
-    var ambiguousDate: (sample: DateEvidence.Sample, order: DateOrder)? {
-        let order = isOrderIgnored ? nil : dateOrder
-        return evidence.values.compactMap { dates in
-            dates.ambiguous.map { ($0, (order ?? dates.expected).ofDayAndMonth) }
-        }.min { $0.0.line < $1.0.line }
+        guard statedOrder == nil else { return "" }
+        return evidence.keys.sorted().compactMap { evidence[$0]?.note }
+            .map { Printable.text($0) + "\n" }.joined()
     }
 }

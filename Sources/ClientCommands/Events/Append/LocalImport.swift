@@ -1,5 +1,6 @@
 package import CommandLine
 package import EventFiles
+import Linux
 import Records
 
 /// Reads a file as `append` does, but without a gateway: dates are month first unless the file or
@@ -16,6 +17,8 @@ package struct LocalImport: ~Copyable {
 
     package var name: String { reader.name }
     package var isFile: Bool { reader.isFile }
+    /// Why `append` would refuse the events so far.
+    package var objection: CommandFailure? { reader.objection }
 
     package init(_ path: String, _ arguments: Arguments) throws {
         let options: EventFile.Options = try ImportFlags.options(arguments)
@@ -33,18 +36,20 @@ package struct LocalImport: ~Copyable {
     /// Reads a regular file once, unless the order is stated.
     package mutating func dateOrder() throws -> DateOrder {
         guard statedOrder == nil, reader.isFile else { return order }
-        var dates = DateEvidence(expected: .monthFirst)
+        var dates = DateEvidence(chosen: nil)
+        let now = Timestamp(microseconds: Clock.wallMicroseconds())
         var members = EventMembers()
         try reader.scan { event in
-            if members.read(event) { dates.add(members.timesInAnyOrder, line: event.line) }
+            if members.read(event) {
+                dates.add(members.timesInAnyOrder, line: event.line, now: now)
+            }
         }
-        order = dates.onlyOrder?.order ?? .monthFirst
+        order = (try? dates.settle()) ?? .monthFirst
         return order
     }
 
     package mutating func next() throws -> FileEvent? {
         while var event: FileEvent = try reader.next(mayWait: true) {
-            for name in reader.takeUnknownNames() { Warnings.print(name.warning) }
             guard event.line >= fromLine else { continue }
             guard members.read(event) else { return event }
             event = members.finishing(event, sharesDate: sharesDate, order: order)

@@ -46,16 +46,14 @@ struct RowTally {
     private var goodStatusCount: UInt64 = 0
     /// Signs of failure that did not affect the outcome, by member name.
     private var ignoredFailures: [String: Finding] = [:]
-    /// The hash of the first start_time, by that of the unique_id.
-    private var starts: [Int: Int] = [:]
+    /// The hashes of the unique_ids.
+    private var ids: Set<Int> = []
     /// A cache of each member's kind, by member name.
     private var kinds: [String: Kind] = [:]
     /// Events that were recorded before this import with other content.
     private var replacedCount: UInt64 = 0
     /// Whether one of them has a derived id, so that its row is the same and only the flags differ.
     private var hasOtherFlags: Bool = false
-    /// Whether one of them has an id such as `17`, which another table may have had.
-    private var hasReplacedSerial: Bool = false
     /// Whether a row was recorded before this import with the same content, perhaps not as the newest revision.
     private var hasKnownRows: Bool = false
     /// Whether a row has an `updated_in` that `--set` does not replace.
@@ -65,7 +63,9 @@ struct RowTally {
     /// Advice on mapping numbers as exit codes. Not shown if a row has an HTTP success status.
     private var exitCodeAdvice: String?
     private var hasHTTPSuccess: Bool = false
-    private var movedID: Finding?
+    /// Why the import must not go on: a column that only `--other-to-notes` keeps seems to report a
+    /// failure, in a run that does not count as failed.
+    private(set) var hiddenFailure: String?
     /// The longest member in the first row that was refused for the length of its notes.
     private var longNote: Finding?
     private var repeatedCount: UInt64 = 0
@@ -99,7 +99,7 @@ struct RowTally {
                 countGoodRow(all, line: event.line, isNew: !isDuplicate)
             }
         }
-        guard let id = member("unique_id"), let start = member("start_time") else { return }
+        guard let id = member("unique_id") else { return }
         let isDerived =
             options.derivesID
             && bytes[document[id].range].starts(with: "\"\(EventParameter.derivedIDPrefix)".utf8)
@@ -108,16 +108,11 @@ struct RowTally {
         {
             hasOwnUpdatedIn = true
         }
-        let (key, time) = (
-            bytes[document[id].range].hashValue, bytes[document[start].range].hashValue
-        )
-        guard let first = starts[key] else {
-            if starts.count < Self.idLimit { starts[key] = time }
+        let key = bytes[document[id].range].hashValue
+        guard ids.contains(key) else {
+            if ids.count < Self.idLimit { ids.insert(key) }
             if isRevision { replacedCount += 1 }
             hasOtherFlags = hasOtherFlags || isRevision && isDerived
-            if isRevision, hasColumns, UInt32(document.string(id, from: bytes.span) ?? "") != nil {
-                hasReplacedSerial = true
-            }
             hasKnownRows = hasKnownRows || isDuplicate
             return
         }
@@ -125,11 +120,6 @@ struct RowTally {
             outcomes[Int(decision.outcome.rawValue)] -= 1
             repeatedCount += 1
         }
-        // The rows of an export are known to be revisions.
-        guard first != time, member("start_time_utc") == nil else { return }
-        movedID =
-            movedID ?? Finding(line: event.line, text: document.string(id, from: bytes.span) ?? "")
-        movedID?.count += 1
     }
 
     /// Notes what made a refused row too long.
@@ -199,7 +189,7 @@ struct RowTally {
                 let agrees = outcome == .ok ? isGood(member) : JobStatus.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
-                noteAdvice(on: name, text, countedAs: outcome)
+                noteAdvice(on: name, text, countedAs: outcome, line: line)
                 let cause = outcome == .failed ? " for the error beside it" : ""
                 let quoted =
                     "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)\(cause)"
@@ -225,12 +215,13 @@ struct RowTally {
         for (name, text) in failures where counted.insert(name).inserted {
             let finding = Finding(line: line, text: Table.shorten(text, to: 40))
             Self.count(finding, as: name, in: &ignoredFailures)
+            noteFailure(in: name, text, for: target(forFailureIn: name), line: line)
         }
     }
 
     /// Notes what `--columns` would need to judge a status that does not agree with the outcome.
     private mutating func noteAdvice(
-        on name: String, _ text: String, countedAs outcome: EventOutcome
+        on name: String, _ text: String, countedAs outcome: EventOutcome, line: UInt64
     ) {
         // As an exit code, the 1 of a success would be a failure.
         let isFlag = kind(of: name) == .success || kind(of: options.column(of: name)) == .success
@@ -242,10 +233,28 @@ struct RowTally {
             statusAdvice =
                 ". If it says whether a run worked, "
                 + options.advice(toUse: name, as: "notes.success")
+            noteFailure(in: name, text, for: "notes.success", line: line)
         } else if let meant = JobStatus.outcome(ofJob: text) ?? http, meant != outcome {
             statusAdvice =
                 ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
+            if meant == .failed { noteFailure(in: name, text, for: "outcome", line: line) }
         }
+    }
+
+    /// `target`: what `--columns` must make of the member, for it to decide the outcome.
+    private mutating func noteFailure(
+        in name: String, _ text: String, for target: String, line: UInt64
+    ) {
+        guard hiddenFailure == nil, !name.contains(Self.listMark), !options.places(note: name)
+        else { return }
+        hiddenFailure =
+            "line \(line): \(name.abbreviated) “\(Table.shorten(text, to: 40))” seems to report a failure, but the run "
+            + "would not count as failed. If it should, \(options.advice(toUse: name, as: target)). "
+            + "Otherwise \(options.advice(toUse: name, as: "notes." + name))"
+    }
+
+    private func target(forFailureIn name: String) -> String {
+        kinds[Self.lastName(of: name)] == .error ? "notes.error" : "outcome"
     }
 
     private mutating func reportsFailure(_ text: String, asPart path: String) -> Bool {
@@ -317,7 +326,7 @@ struct RowTally {
     var areAllNew: Bool { !hasKnownRows && replacedCount == 0 }
 
     /// Whether a row has this id, which has no escapes in JSON.
-    func has(id: String) -> Bool { starts[Array("\"\(id)\"".utf8)[...].hashValue] != nil }
+    func has(id: String) -> Bool { ids.contains(Array("\"\(id)\"".utf8)[...].hashValue) }
 
     /// Empty without rows.
     func text(skipped: UInt64) -> String {
@@ -365,11 +374,6 @@ struct RowTally {
                     + (application.map(Self.moveAdvice) ?? "") + (hasColumns ? advice ?? "" : "")
             )
         }
-        if hasReplacedSerial {
-            Warnings.print(
-                "warning: \(Counted.text(replacedCount, "row has", "rows have")) replaced an event "
-                    + "with the same unique_id. `daybook history ID` shows what it was before")
-        }
         guard replacedCount > 0, hasOtherFlags || application != nil && isWatched else { return }
         let advice: String? = renewal.map {
             " To undo that, import again with the earlier flags and \($0)"
@@ -408,11 +412,10 @@ struct RowTally {
         let listed: String? = sorted(ignoredFailures).first { $0.key.contains(Self.listMark) }?.key
         for (name, finding) in sorted(ignoredFailures)
         where !name.isEmpty && (name == listed || !name.contains(Self.listMark)) {
-            let target = kinds[Self.lastName(of: name)] == .error ? "notes.error" : "outcome"
             let advice =
                 name == listed
                 ? "change the status of such runs in the file"
-                : options.advice(toUse: name, as: target)
+                : options.advice(toUse: name, as: target(forFailureIn: name))
             Warnings.print(
                 "warning: \(name) seems to report a failure, such as “\(finding.text)”, in runs that do not "
                     + "count as failed (\(rows(finding))). If it should decide, \(advice)")
@@ -423,12 +426,7 @@ struct RowTally {
                     + "\(longNote.line), shorten its \(Table.shorten(longNote.text, to: 64)) in the file and import that again"
             )
         }
-        if let movedID {
-            Warnings.print(
-                "warning: unique_id \(Table.shorten(movedID.text, to: 64)) comes again with another "
-                    + "start_time. Such rows (\(rows(movedID))) are revisions that replace the earlier "
-                    + "one. If they are runs of their own, use --derive-id instead")
-        } else if repeatedCount > 0 {
+        if repeatedCount > 0 {
             Warnings.print(
                 "warning: \(Counted.text(repeatedCount, "row is", "rows are")) the same in every column "
                     + "as an earlier one, and so no further event. If they are runs of their own, "

@@ -389,10 +389,10 @@ struct RunAssembler {
         event.due.timeByOwnOffset = clock.localTime(of: announcement, options).map {
             $0 - announcement.offset * 1_000
         }
-        if moment.isByOffset {
-            event.dueWarning = .unknownZone
-        } else if options.zone?.has(offset: announcement.offset, at: announcement.time) == false {
+        if options.zone?.has(offset: announcement.offset, at: announcement.time) == false {
             event.dueWarning = .otherZone
+        } else if moment.isByOffset {
+            event.dueWarning = .unknownZone
         }
         return event
     }

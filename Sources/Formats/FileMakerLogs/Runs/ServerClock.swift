@@ -85,7 +85,10 @@ struct ServerClock {
     /// The later moment where a clock shows the time twice.
     func moment(of announcement: Announcement, _ options: CollectOptions) -> Moment? {
         guard let local = localTime(of: announcement, options) else { return nil }
-        if let zone = options.zone ?? options.likelyZones.first(where: { fits($0, announcement) }) {
+        let stated = options.zone.flatMap {
+            $0.has(offset: announcement.offset, at: announcement.time) ? $0 : nil
+        }
+        if let zone = stated ?? options.likelyZones.first(where: { fits($0, announcement) }) {
             let shown = CivilTime(Timestamp(milliseconds: local))
             return Moment(time: zone.moments(showing: shown).last.milliseconds, isByOffset: false)
         }

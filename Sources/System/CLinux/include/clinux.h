@@ -191,8 +191,8 @@ void daybook_job_await(int descriptor, int milliseconds);
 /// A descriptor that becomes readable when all that the job wrote to standard output (0) or error (1) has
 /// been passed on; -1 if there is nothing to wait for.
 int daybook_output_drain(int index);
-/// Whether the job wrote bytes to either stream that could not be passed on.
-int daybook_output_was_discarded(void);
+/// Whether the job wrote bytes to either stream that could not be passed on. `only_files`: to a file.
+int daybook_output_was_discarded(int only_files);
 /// Writes the last DAYBOOK_OUTPUT_BYTES of that stream at most, and the count of all its bytes.
 size_t daybook_output_tail(int index, uint8_t *bytes, uint64_t *total);
 /// Ends this process by the signal, without a core file. Returns only in process 1.
