@@ -221,8 +221,8 @@ let package = Package(
             "Server",
             imports: [
                 "Bytes", "CConsole", "ClusterClient", "Columns", "Compression", "Consensus",
-                "Crypto", "Delivery", "Diagnosis", "Enrolment", "Gateway", "HTTPWire", "JSON",
-                "Ledger", "Linux", "Maintenance",
+                "Crypto", "Delivery", "Diagnosis", "Enrolment", "EventFiles", "Gateway", "HTTPWire",
+                "JSON", "Ledger", "Linux", "Maintenance",
                 "Monitoring", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
                 "SegmentLog", "Times", "Transparency",
             ]),

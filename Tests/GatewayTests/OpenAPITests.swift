@@ -171,8 +171,7 @@ struct OpenAPITests {
         let streaming = Router.standard.routes.filter { $0.options.contains(.streaming) }
         #expect(
             streaming.map(\.label) == [
-                "POST /v1/events", "POST /v1/events/dry-run", "GET /v1/events", "GET /v1/export",
-                "GET /v1/erasures/matches",
+                "GET /v1/events", "GET /v1/export", "GET /v1/erasures/matches",
             ])
     }
 }

@@ -1,12 +1,11 @@
 import Bytes
 import HTTPWire
+import Records
 import Testing
 
 @testable import Gateway
 
 struct StrictRequestTests {
-    private static let prefer: (String, String) = ("Prefer", "handling=strict")
-
     private func handling(_ request: TestRequest) -> RequestHandling {
         var gateway = TestGateway()
         _ = gateway.admit(request)
@@ -15,8 +14,6 @@ struct StrictRequestTests {
 
     private func errors(_ request: TestRequest) throws -> [String] {
         var gateway = TestGateway()
-        var request: TestRequest = request
-        request.headers.append(Self.prefer)
         return try TestAnswer(gateway.answer(request)).errors
     }
 
@@ -27,35 +24,54 @@ struct StrictRequestTests {
         }
     }
 
+    private func strict(_ request: TestRequest) -> TestRequest {
+        var request: TestRequest = request
+        request.headers.append(("Prefer", "handling=strict"))
+        return request
+    }
+
     @Test func `a parameter of another route is unknown, and null is missing`() throws {
         let request: TestRequest = .create(["email": "\"a\"", "stoptime": "1", "gone": "null"])
         #expect(handling(request).ignoredParameters == "email, stoptime")
-        #expect(try errors(request) == ["email unrecognized", "stoptime unrecognized"])
-        #expect(try errors(.create(["gone": "null", "stop\\u005ftime": "\"2026-11-25\""])) == [])
+        #expect(try errors(strict(request)) == ["email unrecognized", "stoptime unrecognized"])
+        let escaped: TestRequest = .create(["gone": "null", "stop\\u005ftime": "\"2026-11-25\""])
+        #expect(try errors(strict(escaped)) == [])
     }
 
-    @Test func `members of groups are named with their group`() {
-        func ignored(_ members: KeyValuePairs<String, String>) -> String {
-            handling(.post("tokens/index", members)).ignoredParameters
+    @Test func `members of groups are named with their group`() throws {
+        func unknown(_ members: KeyValuePairs<String, String>) throws -> [String] {
+            try errors(.post("tokens/index", members)).filter { $0.hasSuffix("unrecognized") }
+                .map { String($0.prefix { $0 != " " }) }
         }
-        #expect(ignored(["page": #"{"size":1,"number":2}"#]) == "")
-        #expect(ignored(["page": #"{"size":1,"number":2}"#, "x": "1"]) == "x")
-        #expect(ignored(["page": #"{"sise":1,"seconds":2}"#]) == "page.sise, page.seconds")
-        #expect(ignored(["page": "5", "": "1"]) == "page, \"\"")
+        #expect(try unknown(["page": #"{"size":1,"number":2,"_":3}"#]) == [])
+        #expect(try unknown(["page": #"{"size":1,"number":2}"#, "x": "1"]) == ["x"])
+        #expect(try unknown(["page": #"{"sise":1,"seconds":2}"#]) == ["page.sise", "page.seconds"])
+        #expect(try unknown(["page": "5", "": "1"]) == ["page", ""])
     }
 
-    @Test func `a native route ignores what stands in the wrong place`() {
+    @Test func `a native route refuses what stands in the wrong place`() throws {
         var request: TestRequest = .get("/v1/events/u?unique_id=u&history=true")
         request.body = Array(#"{"revision":1}"#.utf8)
-        #expect(handling(request).ignoredParameters == "revision, unique_id")
+        #expect(try errors(request) == ["revision unrecognized", "unique_id unrecognized"])
     }
 
-    @Test func `a body that the route never reads is malformed only in a strict request`() {
-        for (query, status) in [("", 200), ("?strict=true", 400)] {
-            var gateway = TestGateway()
-            var request: TestRequest = .get("/v1/self" + query)
-            request.body = Array("{".utf8)
-            #expect(gateway.answer(request).status == status)
+    @Test func `only a lenient route ignores a malformed body that it never reads`() {
+        var gateway = TestGateway()
+        var requests: [TestRequest] = [.get("/v1/self"), .get("/health/host")]
+        for index in requests.indices { requests[index].body = Array("dry_run=true".utf8) }
+        #expect(requests.map { gateway.answer($0).status } == [400, 200])
+    }
+
+    @Test func `one edit is what the general distance says`() {
+        var random = RandomSource(seed: 1)
+        func word() -> [UInt8] {
+            (0..<random.next() % 6).map { _ in UInt8(97 + random.next() % 3) }
+        }
+        func letters(_ word: [UInt8]) -> [Character] { word.map { Character(Unicode.Scalar($0)) } }
+        for _ in 0..<2_000 {
+            let (left, right) = (word(), word())
+            let distance = Spelling.distance(letters(left), letters(right))
+            #expect(KeptMembers.isWithinOneEdit(left, right) == (distance <= 1), "\(left) \(right)")
         }
     }
 
@@ -71,9 +87,9 @@ struct StrictRequestTests {
     }
 
     @Test func `the token is checked first, and never repeated`() throws {
-        #expect(try errors(.create(["x": "1"], token: nil)) == ["token missing"])
+        #expect(try errors(strict(.create(["x": "1"], token: nil))) == ["token missing"])
         let token: String = TestGateway.application.text
-        let header: String = handling(.get("/v1/self?\(token)")).ignoredParameters
+        let header: String = handling(.get("/health/live?\(token)")).ignoredParameters
         #expect(header.hasPrefix("dbk_app_") && header.contains("redacted"))
     }
 
@@ -119,15 +135,15 @@ struct StrictRequestTests {
             ([.applicationCrash], 503), ([.rateLimitExceeded], 503),
         ] as [([Status], Int)])
     func `a bulk post's status is that of its worst line`(_ lines: [Status], _ status: Int) {
-        var response = StrictBulkResponse()
+        var response = BulkResponse()
         for line in lines { response.add([0x0A], line, isMemoryShort: false) }
         let answer: Response = response.answer(headers: [], retryAfterSeconds: 1)
         #expect(answer.status == status && answer.body.count == lines.count)
     }
 
     @Test func `after a line that did not fit no line is listed, and all still count`() {
-        var response = StrictBulkResponse()
-        let line: [UInt8] = Array(repeating: 0x20, count: StrictBulkResponse.bodyBytesWhenShort)
+        var response = BulkResponse()
+        let line: [UInt8] = Array(repeating: 0x20, count: BulkResponse.bodyBytesWhenShort)
         response.add(line, .actionSuccessful, isMemoryShort: true)
         response.add([0x0A], .actionSuccessful, isMemoryShort: true)
         response.add([0x0A], .notReady, isMemoryShort: false)

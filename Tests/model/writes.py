@@ -13,6 +13,7 @@ from violations import Violation, brief, expect, expect_status
 from world import EVENTS, World, quote
 
 NDJSON = [("Content-Type", "application/x-ndjson")]
+OUTCOME_NAMES = {"outcome", "status", "state", "result", "level", "success", "ok", "error", "errors", "exit_code"}
 STATUSES = {"appended": 200, "duplicate": 200, "erased": 200, "denied": 403, "conflict": 400}
 
 
@@ -74,12 +75,21 @@ def encode(event: dict) -> bytes:
     return to_json(event, event["unique_id"]).encode()
 
 
+def with_loose_outcome(event: dict) -> dict:
+    """At times moves the members of the last note beside the parameters, from where they must come back."""
+    *notes, last = event.get("notes") or [None]
+    is_kept = isinstance(last, dict) and last and last.keys() <= OUTCOME_NAMES and None not in last.values()
+    return event | {"notes": notes} | last if is_kept and Random(encode(event)).random() < 0.5 else event
+
+
 def post_one(world, writer, event):
     epoch = world.epoch()
     # A generator of its own changes no other draw of a seed.
     additions = Additions(Random(encode(event)))
-    body = encode(event | additions.members)
-    result = world.request(writer, "POST", f"{EVENTS}/create{additions.query}", body, additions.headers).json
+    body, headers = encode(with_loose_outcome(event) | additions.members), additions.headers
+    if Random(body).random() < 0.1:
+        body, headers = body.decode().encode("utf-16"), [*headers[:-1], ("Content-Type", "application/json; charset=utf-16")]
+    result = world.request(writer, "POST", f"{EVENTS}/create{additions.query}", body, headers).json
     world.note(
         f"{writer.name} posts -> {result['code']} #{result.get('data', {}).get('sequence')} {summary(event)}"
     )
@@ -92,7 +102,7 @@ def has_results(response):
     return "ndjson" in (response.header("content-type") or "")
 
 
-def strict_status(results):
+def bulk_status(results):
     """The status by which a shipper knows whether to send the request again."""
     codes = {result["code"] for result in results}
     return 503 if 503 in codes else 200 if codes == {200} else 422
@@ -100,7 +110,7 @@ def strict_status(results):
 
 def post_many(world, writer, events, meanwhile=None):
     """`meanwhile` is a thread that disturbs the cluster while the request is under way."""
-    body = b"".join(encode(event) + b"\n" for event in events)
+    body = b"".join(encode(with_loose_outcome(event)) + b"\n" for event in events)
     is_strict = world.random.random() < 0.4
     is_suppressed = writer.application is None and world.random.random() < 0.5
     epoch = world.epoch()
@@ -111,9 +121,8 @@ def post_many(world, writer, events, meanwhile=None):
         options = ["strict=true"] * is_strict + ["alerts=false"] * is_suppressed
         path = f"/v1/events?{'&'.join(options)}".removesuffix("?")
         response = world.request(writer, "POST", path, body, NDJSON, accept=has_results)
-        results = expect_status(response, *((200, 422, 503) if is_strict else (200,))).lines
-        if is_strict:
-            expect(response.status, strict_status(results), "a strict post has a wrong status", "truthful")
+        results = expect_status(response, 200, 422, 503).lines
+        expect(response.status, bulk_status(results), "a bulk post has a wrong status", "truthful")
         expect(len(results), len(events), "a bulk post has a wrong number of results")
         is_final = all(result["code"] != 503 for result in results)
         world.retries += not is_final

@@ -126,10 +126,10 @@ class Clients:
             body = json_lines(posted for posted, _ in waiting)
             answer = line.ask("POST", "/v1/events", body, bearer(self.token) + NDJSON)
             ended = time.monotonic()
-            if answer is None or answer.status == 503:
+            if answer is None or (answer.status == 503 and not answer.header("daybook-events")):
                 self.again()
                 continue
-            if answer.status != 200 or len(answer.lines) != len(waiting):
+            if answer.status not in (200, 503) or len(answer.lines) != len(waiting):
                 return self.fail(f"bulk: {answer.status} {answer.body[:300]!r}")
             left = []
             for (posted, begun), told in zip(waiting, answer.lines):

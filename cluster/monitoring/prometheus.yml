@@ -14,6 +14,8 @@ scrape_configs:
       - targets: ["10.0.0.8:7400", "10.0.0.9:7400"]
         labels: {cluster: main}
       # Give each further cluster an entry with its own label, or alerts and dashboard mix their nodes.
+    # With any token, the names of monitors and backup destinations instead of numbers:
+    # authorization: {credentials_file: daybook.token}
     # With HTTPS and an authority of your own:
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/daybook-ca.pem}

@@ -120,9 +120,7 @@ package enum ProviderCommand {
             stopping: advice != nil || AccessChanges.asks(arguments), advice: advice ?? "",
             arguments
         ) { stops in
-            // Without `strict`, an older gateway would ignore the parameter and lock users out.
-            let query =
-                !stops ? "" : "?stop_at_lockout=true" + (advice == nil ? "" : "&strict=true")
+            let query = stops ? "?stop_at_lockout=true" : ""
             let request = HTTPRequest(
                 method: method, target: path + query,
                 contentType: body.isEmpty ? nil : "application/json", body: body,

@@ -189,9 +189,6 @@ struct ReplayQuery: Sendable {
                 throw UsageError(
                     "the condition \(filter.name) is given twice: use only one flag for it")
             }
-            // Use strict mode: a 0.3.0 gateway would otherwise ignore this filter and return all
-            // events.
-            if filter.name == "alerts_suppressed" { conditions.append(("strict", "true")) }
             conditions.append((filter.name, filter.value))
         }
         if let term = arguments.value("search") { conditions.append(("search.term", term)) }

@@ -94,7 +94,7 @@ package enum SinkCommand {
         let client = try HTTPClient(arguments)
         if arguments.value("query") != nil { try require(.v4, for: "--query", client) }
         if arguments.isSet("removals") { try require(.v6, for: "--removals", client) }
-        let request = IdempotentRequest.post("/v1/sinks" + strictness(arguments), body)
+        let request = IdempotentRequest.post("/v1/sinks", body)
         let sink = try JSONAnswer(try client.answer(to: request))
         StandardStream.output.write(
             arguments.isSet("json")
@@ -137,15 +137,6 @@ package enum SinkCommand {
         return query
     }
 
-    /// The query string that makes a gateway refuse `q` and `removals` if it does not know them.
-    static func strictness(_ arguments: Arguments) -> String {
-        let hasQuery = arguments.value("query") != nil || arguments.isSet("no-query")
-        let hasRemovals =
-            arguments.isSet("removals") || arguments.all("enable").contains("removals")
-        return hasQuery || hasRemovals ? "?strict=true" : ""
-    }
-
-    /// Gateways of release 0.2.0 ignore `strict` too. None of them serves under rules 4 or later.
     private static func require(_ rules: LogRules, for flag: String, _ client: HTTPClient) throws {
         guard try ClusterView(asking: client).hasRules(rules) else {
             throw CommandFailure(

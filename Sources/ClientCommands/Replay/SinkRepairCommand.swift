@@ -97,7 +97,7 @@ package enum SinkRepairCommand {
             throw UsageError("nothing to update: give at least one setting, such as --address")
         }
         let request: HTTPRequest = IdempotentRequest.post(
-            target(arguments, "update") + SinkCommand.strictness(arguments), body)
+            target(arguments, "update"), body)
         return try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
             "updated \(try SinkCommand.line(JSONAnswer(response)))\n"
         }

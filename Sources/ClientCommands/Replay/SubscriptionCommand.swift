@@ -64,7 +64,7 @@ package enum SubscriptionCommand {
         if arguments.isSet("removals") { object.member("removals", true, to: &body) }
         object.close(to: &body)
         let request = IdempotentRequest.post(
-            "/v1/subscriptions" + SinkCommand.strictness(arguments), body)
+            "/v1/subscriptions", body)
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let row = try JSONAnswer(body)
             SinkCommand.printHint(of: row)
@@ -131,8 +131,7 @@ package enum SubscriptionCommand {
             try requireNoApplication(try HTTPClient(arguments))
             return path
         }
-        // An older gateway would ignore the application, and take the token's own of that name.
-        return path + "?strict=true&application=\(PercentEncoding.encode(application))"
+        return path + "?application=\(PercentEncoding.encode(application))"
     }
 
     /// A request that names no application means the subscription of the token's own.

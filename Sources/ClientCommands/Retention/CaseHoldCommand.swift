@@ -78,9 +78,7 @@ enum CaseHoldCommand {
         }
         let client = try HTTPClient(arguments)
         let hasStartTimes = arguments.value("since") != nil || arguments.value("before") != nil
-        // An older gateway would ignore the period, and hold the events of all dates.
-        let target = "/v1/case-holds" + (hasStartTimes ? "?strict=true" : "")
-        _ = try client.answer(to: IdempotentRequest.post(target, members))
+        _ = try client.answer(to: IdempotentRequest.post("/v1/case-holds", members))
         StandardStream.output.write(Printable.text("held for case \(name)") + "\n")
         if hasStartTimes { reportStartTimes(name, client) }
         // The hold is in force, whatever becomes of the count.

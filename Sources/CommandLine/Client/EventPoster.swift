@@ -14,9 +14,11 @@ package final class EventPoster {
         /// The error that cut the body short; nil if it is complete.
         package var failure: String?
 
-        /// The gateway's error; nil if the status is 200.
+        /// The gateway's error about the whole request; nil if the status is 200, or the body has a
+        /// result for each event.
         package var refusal: ServiceRefusal? {
-            head.status == 200 ? nil : ServiceRefusal(head, body)
+            head.status == 200 || head.value("daybook-events") != nil
+                ? nil : ServiceRefusal(head, body)
         }
 
         package init(

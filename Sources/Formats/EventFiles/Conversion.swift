@@ -75,3 +75,17 @@ private import CIconv
         }
     }
 }
+
+/// The charset that a request declares.
+package enum Charset {
+    /// `bytes` as UTF-8, with an invalid byte for each that is no character. nil if the charset is
+    /// unknown, or the text ends within a character.
+    package static func utf8(_ bytes: [UInt8], _ name: String) -> [UInt8]? {
+        var text: [UInt8] = []
+        guard let conversion = Conversion(from: name),
+            conversion.convert(bytes, to: &text) == bytes.count
+        else { return nil }
+        conversion.flush(to: &text)
+        return text
+    }
+}

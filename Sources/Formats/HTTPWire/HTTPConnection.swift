@@ -266,9 +266,11 @@ package struct HTTPConnection: ~Copyable, Sendable {
     /// Goes to the next request, or towards the end, once a response is complete.
     ///
     /// `unread` is how much of the body is left, nil when that is not known.
-    mutating func finishResponse(isLast: Bool, unread: Int?, now: Nanoseconds) {
+    mutating func finishResponse(
+        isLast: Bool, unread: Int?, drainLimit: Int = HTTPLimits.drainBytes, now: Nanoseconds
+    ) {
         forgetNames()
-        guard !isLast else { return drain(unread ?? HTTPLimits.drainBytes, now: now) }
+        guard !isLast else { return drain(min(unread ?? .max, drainLimit), now: now) }
         start = position
         discardRead()
         head.reset()
@@ -280,7 +282,7 @@ package struct HTTPConnection: ~Copyable, Sendable {
 
     /// Drops up to `count` further bytes, and then closes.
     mutating func drain(_ count: Int, now: Nanoseconds) {
-        drainRemaining = min(count, HTTPLimits.drainBytes)
+        drainRemaining = count
         drainRemaining -= min(drainRemaining, bytes.count - position)
         bytes = []
         (start, position, scanned, bodyStart, bodyEnd) = (0, 0, 0, 0, 0)

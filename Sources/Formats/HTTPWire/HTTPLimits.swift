@@ -25,6 +25,8 @@ package enum HTTPLimits {
     /// Bytes that are read and dropped behind a refused request, so that the client can read the
     /// answer. At it the connection is closed.
     package static let drainBytes = 2 * 1_024 * 1_024
+    /// The same after a 503, which even a client that reads only after its upload has to see.
+    package static let retryDrainBytes: Int = 16 * 1_024 * 1_024
     /// Bytes of capacity that an empty buffer keeps.
     package static let keptCapacity = 8 * 1_024
 
@@ -39,6 +41,8 @@ package enum HTTPLimits {
     package static let bodyBytesPerSecond: UInt64 = 1_024
     /// Without the peer taking a byte of the output. At it: closed, the output dropped.
     package static let writeTime: Nanoseconds = 60_000_000_000
+    /// Without progress of a body or of the output. At it: closed if others need its memory.
+    package static let stallTime: Nanoseconds = 5_000_000_000
     /// For the drain behind a refused request. At it: closed.
     package static let drainTime: Nanoseconds = 5_000_000_000
 }

@@ -19,7 +19,8 @@ extension HTTPConnection {
         if !headOnly, head.method != .head, !HTTPStatus.isBodiless(status) {
             output.tail.append(body)
         }
-        finishResponse(isLast: isLast, unread: unreadBody, now: now)
+        let drainLimit = status == 503 ? HTTPLimits.retryDrainBytes : HTTPLimits.drainBytes
+        finishResponse(isLast: isLast, unread: unreadBody, drainLimit: drainLimit, now: now)
     }
 
     /// Queues the status line and all headers but the body's length; says whether this response is

@@ -21,6 +21,18 @@ extension HTTPConnection {
         return min(outputSince + HTTPLimits.writeTime, phaseEnd ?? .max)
     }
 
+    /// Whether the client has taken no output for `HTTPLimits.stallTime`, or its body is that far
+    /// behind the minimum rate.
+    package func isStalled(now: Nanoseconds) -> Bool {
+        if pendingOutput > 0 { return outputSince + HTTPLimits.stallTime <= now }
+        switch phase {
+        case .body, .chunkSize, .chunkContent, .chunkEnd, .trailers:
+            return bodyDeadline.time + HTTPLimits.stallTime <= now + HTTPLimits.bodyTime
+        case .head, .admission, .oversize, .refused, .response, .stream, .drain, .closed:
+            return false
+        }
+    }
+
     private var phaseDeadline: (time: Nanoseconds, wait: Wait)? {
         switch phase {
         case .head where bytes.count == start:

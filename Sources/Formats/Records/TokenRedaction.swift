@@ -24,6 +24,21 @@ package enum TokenRedaction {
         return output
     }
 
+    /// A quick test that allocates nothing: false if `text` has no token.
+    package static func mayHaveToken(_ text: Span<UInt8>) -> Bool {
+        // An underscore is rarer than a `d`, and most steps need no other comparison.
+        var offset = 3
+        while offset < text.count - secretLength {
+            if text[offset] == UInt8(ascii: "_"), text[offset - 1] == UInt8(ascii: "k"),
+                text[offset - 2] == UInt8(ascii: "b"), text[offset - 3] == UInt8(ascii: "d")
+            {
+                return true
+            }
+            offset += 1
+        }
+        return false
+    }
+
     /// The first tokens in `text`, wherever they stand. It tries only `limit` places.
     package static func tokens(in text: [UInt8], limit: Int) -> [[UInt8]] {
         let starts = text.indices.lazy.filter {

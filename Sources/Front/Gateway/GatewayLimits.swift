@@ -24,8 +24,8 @@ package enum GatewayLimits {
     package static let storedFilterBytes = 4_096
     /// Bytes of a bulk body. A longer one is 413.
     package static let bulkBodyBytes = 16 * 1_024 * 1_024
-    /// Bytes that connections with bulk requests hold together. Beyond it the oldest request that waits
-    /// for its client is closed; when none does, one more is `not-ready`, unread.
+    /// Bytes that bulk requests hold or have reserved together. Beyond it stalled requests are closed;
+    /// when there are none, a new one is `not-ready`, unread.
     package static let bulkBytesHeld = 256 * 1_024 * 1_024
     /// Bytes of rows in one page of a replay.
     package static let pageBytes: UInt32 = 128 * 1_024
@@ -39,8 +39,7 @@ package enum GatewayLimits {
     /// The default for the memory of all searches and counts of a gateway. Beyond it the largest one of
     /// a loop is `not-ready`, or `invalid-param` if it needs that much alone.
     package static let queryBytesHeld: Int = 256 * 1_024 * 1_024
-    /// Bytes of output of one connection above which a replay asks for no further page, and a bulk request
-    /// goes on with no further window.
+    /// Bytes of output of one connection above which a replay asks for no further page.
     package static let replayOutputBytes = 256 * 1_024
     /// Bytes that all other connections hold, in unfinished requests, searches and output that is not
     /// taken. Beyond it the one that holds most is closed, or its search is `not-ready`.

@@ -27,15 +27,14 @@ final class BulkExchange {
     private var byteLimit: Int
     /// When the window's first event was submitted, and the bytes of all that were.
     private(set) var submitted: (since: Instant, byteCount: Int)?
-    /// unique_ids of events that are to be sent again. The client sends later ones behind them, which must
-    /// not be recorded first.
-    private var unsettled: Set<[UInt8]> = []
+    /// Whether an event has to be sent again. Later ones are then not submitted: one with the same
+    /// unique_id must not be recorded first, and without a majority each further window would delay
+    /// the response by another deadline.
+    private(set) var needsRetry: Bool = false
     /// The body is known to be well-formed.
     var isValidated: Bool = false
-    /// The head of the response is sent. Never for a strict request.
-    var hasBegun = false
-    /// The lines so far of a strict request; nil for any other.
-    var held: StrictBulkResponse?
+    /// The lines of the earlier windows.
+    var response: BulkResponse = .init()
     /// No event of the body is left.
     var isAtEnd = false
     /// Whether one of Daybook's commands sent it. They report refused rows themselves.
@@ -44,15 +43,14 @@ final class BulkExchange {
     /// `Refusal.lossReason` of the first event that was lost.
     private(set) var lossReason: String?
 
-    init(reading: BulkParsing, isDryRun: Bool, isStrict: Bool, window: BulkWindow) {
-        held = isStrict ? StrictBulkResponse() : nil
+    init(reading: BulkParsing, isDryRun: Bool, window: BulkWindow) {
         byteLimit = window.bytes
         self.reading = reading
         self.isDryRun = isDryRun
     }
 
     /// Bytes of memory.
-    var heldBytes: Int { reading.heldBytes + (held?.heldBytes ?? 0) }
+    var heldBytes: Int { reading.heldBytes + response.heldBytes }
 
     /// Nothing more is read before the lines of the window are written.
     var isFull: Bool {
@@ -79,20 +77,9 @@ final class BulkExchange {
         self.byteCount += byteCount
     }
 
-    /// Why an event is not submitted; nil if it is.
-    func reasonToHoldBack(_ uniqueID: [UInt8]) -> String? {
-        if unsettled.isEmpty { return nil }
-        if unsettled.contains(uniqueID) {
-            return "An earlier event of this unique_id was not recorded. Send both again."
-        }
-        // A strict request will be sent again as a whole. Without a majority, each further window
-        // would delay that response by another deadline.
-        return held == nil ? nil : "An earlier event of this request failed. Send all of it again."
-    }
-
     /// `isSettled`: the event need not be sent again. True when nothing of the window is left to wait for.
     func finish(_ item: Int, _ line: [UInt8], _ status: Status, isSettled: Bool) -> Bool {
-        if !isSettled, case .waiting(let uniqueID, _) = lines[item] { unsettled.insert(uniqueID) }
+        if !isSettled { needsRetry = true }
         lines[item] = .done(line, status)
         waitingCount -= 1
         return isFull && waitingCount == 0

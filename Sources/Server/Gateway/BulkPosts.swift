@@ -21,9 +21,9 @@ extension GatewayServer {
                 bytes, in: body, isArray: isArray, credential: credential, options: options,
                 isStrict: connection.http.handling.isStrict)
             let bulk = BulkExchange(
-                reading: reading, isDryRun: isDryRun, isStrict: connection.http.handling.isStrict,
-                window: cluster.bulkWindow)
+                reading: reading, isDryRun: isDryRun, window: cluster.bulkWindow)
             bulk.isFromCommand = agents.first?.hasPrefix("daybook/") == true
+            connection.bulkReservation = Self.reservation(forBody: body.count)
             begin(.bulk(bulk), connection)
         } catch {
             return refuse(error, on: .native, connection, now: now)
@@ -31,18 +31,21 @@ extension GatewayServer {
         continueBulk(connection, now: now)
     }
 
-    /// Writes the lines of a decided window, and reads a piece of the next one if the client takes its
-    /// answers. Further pieces come through the queue (`canGoOn`).
+    /// Adds the lines of a decided window to the response, and reads a piece of the next one. Further
+    /// pieces come through the queue (`canGoOn`).
     func continueBulk(_ connection: ClientConnection, now: Instant) {
         guard case .bulk(let bulk) = connection.exchange, !bulk.awaitsReceipts else { return }
         if !bulk.isValidated {
             guard judge(bulk, connection, now: now) else { return }
             bulk.isValidated = true
-            bulk.hasBegun = bulk.held == nil
-            if bulk.hasBegun { beginStream(connection, headers(of: bulk), now: now) }
         }
         if bulk.isFull {
-            writeWindow(bulk, connection, now: now)
+            let isMemoryShort =
+                bulkBytes > configuration.memory.bulkBytes
+                && bulk.heldBytes > connection.bulkReservation ?? 0
+            for case .done(let line, let status) in bulk.lines {
+                bulk.response.add(line, status, isMemoryShort: isMemoryShort)
+            }
             if let (since, byteCount) = bulk.submitted {
                 cluster.bulkWindow.completed(
                     byteCount: byteCount, nanoseconds: now.nanoseconds(since: since))
@@ -51,7 +54,7 @@ extension GatewayServer {
             if bulk.isAtEnd { return endBulk(bulk, connection, now: now) }
             guard reauthorize(connection, now: now) else { return }
         }
-        if cluster.hasRoom, connection.http.pendingOutput < GatewayLimits.replayOutputBytes {
+        if cluster.hasRoom {
             submitPiece(bulk, connection, now: now)
             if bulk.isFull { cluster.flush() }
         }
@@ -76,38 +79,16 @@ extension GatewayServer {
         }
     }
 
-    private func headers(of bulk: BulkExchange) -> [(StaticString, String)] {
-        Response.noStore + bulk.reading.options.headers
-    }
-
-    /// Sends the lines of a decided window, or holds them back for a strict request.
-    private func writeWindow(_ bulk: BulkExchange, _ connection: ClientConnection, now: Instant) {
-        guard bulk.hasBegun else {
-            let isMemoryShort: Bool = bulkBytes >= configuration.memory.bulkBytes
-            for case .done(let line, let status) in bulk.lines {
-                bulk.held?.add(line, status, isMemoryShort: isMemoryShort)
-            }
-            return
-        }
-        var chunk: [UInt8] = []
-        for case .done(let line, _) in bulk.lines { chunk.append(contentsOf: line) }
-        writeChunk(chunk, connection, now: now)
-    }
-
     private func endBulk(_ bulk: BulkExchange, _ connection: ClientConnection, now: Instant) {
         if let reason = bulk.lossReason, !bulk.isFromCommand {
             countRefusedPost(reason, of: connection, isPartial: bulk.hasRecorded)
         }
-        if let held = bulk.held {
-            let answer: Response = held.answer(
-                headers: headers(of: bulk),
-                retryAfterSeconds: configuration.settings.retryAfterSeconds)
-            respond(answer, on: connection, now: now)
-        } else {
-            connection.exchange = .none
-            endStream(connection, now: now)
-            forgetHeld(connection)
-        }
+        let response: Response = bulk.response.answer(
+            headers: Response.noStore + bulk.reading.options.headers,
+            retryAfterSeconds: configuration.settings.retryAfterSeconds)
+        respond(response, on: connection, now: now)
+        // A long response stays in the budget of bulk requests, where only a stalled one is closed.
+        if !connection.unsentBody.isEmpty { connection.bulkReservation = 0 }
     }
 
     /// Reads and submits events of the window, as many as fit into the request's part of a turn.
@@ -127,8 +108,9 @@ extension GatewayServer {
                 core.features.events.appendLine(ofDraftAt: start, to: &line)
                 bulk.add(line, .actionSuccessful)
             case .event(let uniqueID, let expected, let refusalOfNew):
-                if let reason = bulk.reasonToHoldBack(uniqueID) {
+                if bulk.needsRetry {
                     core.features.events.draft.removeLast(core.features.events.draft.count - start)
+                    let reason = "An earlier event of this request failed. Send all of it again."
                     refuse(Refusal(.notReady, reason), bulk)
                     continue
                 }

@@ -64,8 +64,8 @@ final class ClientConnection {
     var memo: RequestMemo = .init()
     /// Whether the route that it was admitted to records events.
     var recordsEvents: Bool = false
-    /// When its bulk request began; nil for any other. What those hold is counted apart.
-    var bulkSince: Instant?
+    /// The bytes that its bulk request counts as, unless it holds more; nil for any other request.
+    var bulkReservation: Int?
     /// Has shown a good token, so that it does not wait for those that have not.
     var isIdentified = false
     var isQueued = false
@@ -128,9 +128,6 @@ final class ClientConnection {
         }
         return http.deadline().map { $0 <= now.nanoseconds } ?? false
     }
-
-    /// Whether the client is to send or to take something before its request goes on.
-    var awaitsClient: Bool { http.awaitsSince != nil || http.pendingOutput > 0 }
 
     /// The name under which the cluster's client knows the current exchange.
     var exchangeID: ExchangeID {

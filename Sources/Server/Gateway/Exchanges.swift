@@ -47,8 +47,12 @@ extension GatewayServer {
         if limit == GatewayLimits.bulkBodyBytes {
             var refusal = core.refusalBeforeBody(
                 head, in: bytes.span, from: connection.source, at: moment(now))
-            if refusal == nil, bulkBytes >= configuration.memory.bulkBytes, !makeBulkRoom(now: now)
-            {
+            // A chunked or compressed body may grow to the limit. One above it is not read.
+            let length = head.contentLength ?? 0
+            let isOpenEnded =
+                head.isChunked || (try? ContentCoding.isGzip(head, bytes.span)) == true
+            let byteCount = length > limit ? 0 : isOpenEnded ? limit : length
+            if refusal == nil, !reserveBulk(byteCount, for: connection, now: now) {
                 refusal = Refusal(
                     .notReady, "Too many bulk requests are being read. Send it again.",
                     reason: .overloaded)
@@ -56,8 +60,6 @@ extension GatewayServer {
             if let refusal {
                 return refuse(refusal, on: .native, connection, now: now)
             }
-            forgetHeld(connection)
-            connection.bulkSince = now
         }
         connection.http.admitBody(limit: limit, now: now.nanoseconds)
     }
@@ -239,7 +241,8 @@ extension GatewayServer {
         case .live: respond(health(200, "live", []), on: connection, now: now)
         case .ready(let verbose): respond(readiness(verbose), on: connection, now: now)
         case .member: respond(membership(), on: connection, now: now)
-        case .metrics(let unread): respond(metricsAnswer(unread), on: connection, now: now)
+        case .metrics(let unread, let showsNames):
+            respond(metricsAnswer(unread, showsNames: showsNames), on: connection, now: now)
         }
     }
 

@@ -10,18 +10,19 @@ extension GatewayServer {
     /// client that sends its request and reads its answer holds little, and for a short time.
     func countHeld(_ connection: ClientConnection, now: Instant) {
         countQuery(connection, now: now)
-        let held = connection.isClosed ? 0 : connection.memoryBytes
-        if connection.bulkSince == nil {
+        let held =
+            connection.isClosed ? 0 : max(connection.memoryBytes, connection.bulkReservation ?? 0)
+        if connection.bulkReservation == nil {
             heldBytes += held - connection.heldBytes
         } else {
             bulkBytes += held - connection.heldBytes
         }
         connection.heldBytes = held
-        while bulkBytes > configuration.memory.bulkBytes, makeBulkRoom(now: now) {}
+        while bulkBytes > configuration.memory.bulkBytes, closeStalledBulk(now: now) {}
         while heldBytes > configuration.memory.connectionBytes {
             var largest: ClientConnection?
             for case let other? in slots
-            where other.bulkSince == nil && other.heldBytes > largest?.heldBytes ?? 0 {
+            where other.bulkReservation == nil && other.heldBytes > largest?.heldBytes ?? 0 {
                 largest = other
             }
             guard let largest else { return }
@@ -57,7 +58,7 @@ extension GatewayServer {
 
     /// The connection's request is over, or becomes a bulk one: what it holds is counted anew.
     func forgetHeld(_ connection: ClientConnection) {
-        if connection.bulkSince == nil {
+        if connection.bulkReservation == nil {
             heldBytes -= connection.heldBytes
         } else {
             bulkBytes -= connection.heldBytes
@@ -65,21 +66,34 @@ extension GatewayServer {
         connection.heldBytes = 0
         if connection.queryBytes > 0 { configuration.queryMemory.add(-connection.queryBytes) }
         connection.queryBytes = 0
-        connection.bulkSince = nil
+        connection.bulkReservation = nil
     }
 
-    /// Evicts the oldest bulk request that is waiting for its client, since a normal one would have
-    /// finished by now. Returns false if there is none.
-    func makeBulkRoom(now: Instant) -> Bool {
-        var oldest: ClientConnection?
-        for case let other? in slots where other.awaitsClient {
-            guard let since = other.bulkSince else { continue }
-            if let known = oldest?.bulkSince, known <= since { continue }
-            oldest = other
+    /// Memory for a bulk request: its body, and as much again for its response.
+    static func reservation(forBody byteCount: Int) -> Int { 2 * byteCount }
+
+    /// Reserves memory for a bulk request whose body has at most `byteCount` bytes. Returns false if
+    /// there is none. A request leaves its own size free, so that large ones cannot lock out small ones.
+    func reserveBulk(_ byteCount: Int, for connection: ClientConnection, now: Instant) -> Bool {
+        let reservation = Self.reservation(forBody: byteCount)
+        forgetHeld(connection)
+        while bulkBytes + reservation + byteCount > configuration.memory.bulkBytes {
+            guard closeStalledBulk(now: now) else { return false }
         }
-        guard let oldest else { return false }
-        shed(oldest, now: now)
+        connection.bulkReservation = reservation
+        connection.heldBytes = reservation
+        bulkBytes += reservation
         return true
+    }
+
+    /// Closes a bulk request whose client has stalled. Returns false if there is none.
+    private func closeStalledBulk(now: Instant) -> Bool {
+        for case let other? in slots
+        where other.bulkReservation != nil && other.http.isStalled(now: now.nanoseconds) {
+            shed(other, now: now)
+            return true
+        }
+        return false
     }
 
     /// Takes back what is kept for a client. One that searches is told to come again.
@@ -93,9 +107,12 @@ extension GatewayServer {
     }
 
     /// Makes room for a connection: the longest idle one is closed, or, when none is idle, the one
-    /// that has been at its request for longest. False when all are owed an answer.
+    /// that has been at its request for longest. An admitted bulk request is closed only if it has
+    /// stalled. False when there is no such connection.
     func makeRoom(now: Instant) -> Bool {
-        guard let connection = takeLongestIdle() ?? findLongestWaiting() else { return false }
+        guard let connection = takeLongestIdle() ?? findLongestWaiting(now: now) else {
+            return false
+        }
         shed(connection, now: now)
         return true
     }
@@ -110,13 +127,15 @@ extension GatewayServer {
     }
 
     /// Looks at all connections, and remembers the idle ones.
-    private func findLongestWaiting() -> ClientConnection? {
+    private func findLongestWaiting(now: Instant) -> ClientConnection? {
         var unfinished: (connection: ClientConnection, since: UInt64)?
         for case let connection? in slots {
             guard let since = connection.http.awaitsSince else { continue }
             if connection.http.isIdle {
                 idleConnections.append((connection.token, since))
-            } else if since < unfinished?.since ?? .max {
+            } else if since < unfinished?.since ?? .max,
+                connection.bulkReservation == nil || connection.http.isStalled(now: now.nanoseconds)
+            {
                 unfinished = (connection, since)
             }
         }

@@ -158,7 +158,7 @@ extension GatewayServer {
         return Response(status, word, reasons, headers: headers)
     }
 
-    func metricsAnswer(_ unread: UnreadTimes) -> Response {
+    func metricsAnswer(_ unread: UnreadTimes, showsNames: Bool) -> Response {
         var body: [UInt8] = []
         let counters = loops.sum(with: counters, of: place)
         counters.gateway.append(
@@ -175,8 +175,9 @@ extension GatewayServer {
             logEnd: cluster.leader == nil ? nil : core.state.logEnd, to: &body)
         unread.appendMetrics(core.state, to: &body)
         counters.monitors.append(
-            core.state.directory?.monitors, logEnd: core.state.logEnd, to: &body)
-        BackupStatus.appendMetrics(core.state.directory?.backups, to: &body)
+            core.state.directory?.monitors, logEnd: core.state.logEnd, showsNames: showsNames,
+            to: &body)
+        BackupStatus.appendMetrics(core.state.directory?.backups, showsNames: showsNames, to: &body)
         certificates.appendMetric(to: &body)
         ClusterFindings.appendMetric(findings, to: &body)
         return Response(metrics: body)

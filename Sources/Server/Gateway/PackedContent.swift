@@ -1,4 +1,6 @@
+import Bytes
 import Compression
+import EventFiles
 import Gateway
 import HTTPWire
 import Records
@@ -12,7 +14,17 @@ extension GatewayServer {
         connection.unpacking = core.decompression(
             connection.http, isIdentified: connection.isIdentified, at: moment(now))
         guard connection.unpacking == nil else { return unpack(connection, now: now) }
-        admit(connection, isOversized: false, now: now)
+        admitAsUTF8(connection, now: now)
+    }
+
+    /// Converts the body from its declared charset, if it needs that, and admits the request. A body
+    /// that cannot be converted is refused later, as invalid UTF-8.
+    private func admitAsUTF8(_ connection: ClientConnection, now: Instant) {
+        guard let (charset, limit) = core.declaredCharset(connection.http),
+            let text = Charset.utf8(connection.http.bytes.span.copy(connection.http.body), charset)
+        else { return admit(connection, isOversized: false, now: now) }
+        connection.http.replaceBody(connection.http.bytesBeforeBody + text)
+        admit(connection, isOversized: text.count > limit, now: now)
     }
 
     /// Unpacks a piece of the body.
@@ -28,7 +40,7 @@ extension GatewayServer {
         switch progress {
         case .whole:
             connection.http.replaceBody(unpacking.takeBuffer())
-            admit(connection, isOversized: false, now: now)
+            admitAsUTF8(connection, now: now)
         case .tooLarge: admit(connection, isOversized: true, now: now)
         case .malformed, .unfinished:
             refuse(BodyDecompression.malformed, on: unpacking.surface, connection, now: now)

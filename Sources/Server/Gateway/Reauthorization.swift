@@ -13,7 +13,6 @@ private struct Grant {
     var surface: Route.Surface = .native
     /// It continues although no leader is heard.
     var isStale: Bool = false
-    var hasBegun: Bool = false
 
     static func of(_ exchange: ClientConnection.Exchange) -> Grant? {
         switch exchange {
@@ -22,7 +21,7 @@ private struct Grant {
         case .reader(let read): read.grant.map { Grant(access: $0, surface: read.surface) }
         case .bulk(let bulk):
             // Without a leader no event is recorded, and each line says so.
-            Grant(access: bulk.reading.access, isStale: true, hasBegun: bulk.hasBegun)
+            Grant(access: bulk.reading.access, isStale: true)
         }
     }
 }
@@ -60,7 +59,7 @@ extension GatewayServer {
             cluster.abandon(connection.exchangeID)
             admit(connection, isOversized: false, now: now)
         } catch {
-            breakOff(connection, error, on: grant.surface, hasBegun: grant.hasBegun, now: now)
+            breakOff(connection, error, on: grant.surface, hasBegun: false, now: now)
         }
         return false
     }

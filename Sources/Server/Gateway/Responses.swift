@@ -55,6 +55,7 @@ extension GatewayServer {
         if connection.unsentBody.isEmpty {
             // An empty slice would keep the whole body in memory.
             connection.unsentBody = []
+            forgetHeld(connection)
             endStream(connection, now: now)
         }
         queue(connection)

@@ -19,7 +19,7 @@ struct WaitingClients {
 
     mutating func append(_ connection: ClientConnection) {
         // A bulk request's token is checked before its body is read.
-        let hasToken = connection.isIdentified || connection.bulkSince != nil
+        let hasToken = connection.isIdentified || connection.bulkReservation != nil
         lists[hasToken ? 1 : 0].append(connection)
     }
 
@@ -114,6 +114,5 @@ extension GatewayServer {
                 || connection.http.wantsBytes && connection.socket.hasPending
         }
         return !bulk.awaitsReceipts && cluster.hasRoom
-            && connection.http.pendingOutput < GatewayLimits.replayOutputBytes
     }
 }

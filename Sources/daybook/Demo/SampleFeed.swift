@@ -97,7 +97,7 @@ struct SampleFeed {
         var body: [UInt8] = []
         for run in runs { run.append(application: application, to: &body) }
         return HTTPRequest(
-            method: "POST", target: "/v1/events?strict=true", contentType: "application/x-ndjson",
+            method: "POST", target: "/v1/events", contentType: "application/x-ndjson",
             body: body)
     }
 }

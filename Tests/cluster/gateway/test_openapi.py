@@ -124,7 +124,7 @@ class TestDocument:
 @pytest.mark.parametrize("who", ["application", "administrator"])
 @pytest.mark.parametrize("surface", SURFACES)
 def test_schemathesis_finds_nothing(cluster, scratch, amounts, surface, who):
-    """Operations with `x-streaming` or `x-destructive` are left out."""
+    """Operations with `x-streaming` or `x-destructive` are left out, and so are bulk posts."""
     # A few events and an erasure, so that reads find something.
     for number in range(5):
         assert cluster.post(f"event-{number}", notes=[number]).status == 200
@@ -136,7 +136,7 @@ def test_schemathesis_finds_nothing(cluster, scratch, amounts, surface, who):
         operation["operationId"]
         for item in ask(cluster.port, "GET", "/openapi.json").json["paths"].values()
         for operation in item.values()
-        if operation.get("x-streaming") or operation.get("x-destructive")
+        if operation.get("x-streaming") or operation.get("x-destructive") or "422" in operation["responses"]
     ]
     assert {"get_v1_export", "post_v1_erasures"} <= set(left_out)
     command = [

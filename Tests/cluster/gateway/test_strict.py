@@ -1,20 +1,28 @@
-"""Strict requests: unknown parameters on every route, and bulk posts whose status tells the truth."""
+"""Unknown parameters on every route, and bulk posts whose status tells the truth."""
 
 import base64
 import json
 import re
 import urllib.parse
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 import pytest
-from support.cluster import GATEWAY
+from support.cluster import GATEWAY, Cluster
 from support.harness import resident_bytes, until
-from support.wire import CREATE, JSON_TYPE, Connection, ask, bearer, event, json_lines
+from support.two_applications import create_token
+from support.wire import CREATE, JSON_TYPE, Answer, Connection, ask, bearer, event, json_lines
 
 STRICT = [("Prefer", "handling=strict")]
 LINES = [("Content-Type", "application/x-ndjson")]
 IGNORED = "daybook-ignored-parameters"
 ORIGIN = "https://page.example"
 BODY_BYTES = 4 << 20
+LENIENT = {
+    *(CREATE, "/v1/events POST", "/ping/{ping}", "/metrics"),
+    *("/api/v1/sessions/create", "/api/v1/sessions/delete", "/api/v1/users/client_register"),
+    *("/health/live", "/health/ready", "/health/member", "/health/host"),
+}
 
 
 def unknown(response):
@@ -27,7 +35,7 @@ def recorded(cluster, prefix):
     return [name for name in names if name.startswith(prefix)]
 
 
-def bulk(cluster, body, target="/v1/events?strict=true", headers=()):
+def bulk(cluster, body, target="/v1/events", headers=()):
     return ask(cluster.port, "POST", target, body, [*bearer(cluster.token), *LINES, *headers], timeout=300)
 
 
@@ -36,28 +44,98 @@ def counts(response):
     return {name: int(value) for name, value in pairs}
 
 
-class TestParameters:
-    def test_every_route_refuses_an_unknown_parameter_in_query_and_body(self, cluster):
-        bodies = {"application/json": b'{"stray":1}', "text/plain": base64.b64encode(b'{"stray":1}')}
-        tried = 0
-        paths = ask(cluster.port, "GET", "/openapi.json").json["paths"]
-        # It needs a key of its own, and its body has no parameters.
-        del paths["/ping/{ping}"]
-        for path, item in paths.items():
-            for method in (name.upper() for name in item if name != "head"):
-                operation = item[method.lower()]
-                assert "strict" in [entry["name"] for entry in operation["parameters"]], path
-                kinds = operation.get("requestBody", {}).get("content", {})
-                kind = "application/x-ndjson" if "application/x-ndjson" in kinds else next(iter(kinds), None)
-                target = re.sub(r"{\w+}", "x", path)
-                for query, switch in (("?typo=1&strict=true", []), ("?typo=1", STRICT)):
-                    headers = [("Content-Type", kind), *switch]
-                    response = cluster.ask(method, target + query, bodies.get(kind), headers=headers)
-                    assert unknown(response) == (["stray", "typo"] if kind in bodies else ["typo"]), path
-                    assert response.header("preference-applied") == "handling=strict", path
-                tried += 1
-        assert tried > 70
+class Operation(NamedTuple):
+    method: str
+    path: str
+    target: str
+    media_type: str | None
+    query: list[str]
+    # None if the body has no parameters.
+    members: list[str] | None
 
+    @property
+    def is_lenient(self) -> bool:
+        return bool({self.path, f"{self.path} {self.method}"} & LENIENT)
+
+    def strays(self) -> Iterator[tuple[str, dict, str]]:
+        """A query, a body and the name that is wrong in them. Each parameter is misspelt once."""
+        known = {*self.query, *(self.members or ())}
+        for name in {"stray", "dry_run", *(name + "x" for name in known)} - known:
+            yield f"{name}=true", {}, name
+            if self.members is not None:
+                yield "", {name: True}, name
+                group, dot, member = name.partition(".")
+                if dot and self.members:
+                    yield "", {group: {member: True}}, name
+
+    def ask(self, server: Cluster, query: str, members: dict, headers: Sequence = ()) -> Answer:
+        body = json.dumps(members | {"_": 1}).encode() if self.members is not None else b""
+        body = base64.b64encode(body) if self.media_type == "text/plain" else body
+        headers = [("Content-Type", self.media_type), *headers]
+        return server.ask(self.method, f"{self.target}?_=1&{query}", body, headers=headers)
+
+
+def operations(server: Cluster, ping_key: str) -> Iterator[Operation]:
+    for path, item in server.call("GET", "/openapi.json")["paths"].items():
+        for method, operation in item.items():
+            query = [entry["name"] for entry in operation["parameters"] if entry["in"] == "query"]
+            content = operation.get("requestBody", {}).get("content", {})
+            kind = "application/x-ndjson" if "application/x-ndjson" in content else next(iter(content), None)
+            schema = content[kind]["schema"] if kind else {"properties": {}}
+            members = schema.get("contentSchema", schema).get("properties")
+            if path == "/ping/{ping}":
+                members = None
+            target = re.sub(r"{\w+}", "x", path.replace("{ping}", f"{ping_key}/job"))
+            yield Operation(method.upper(), path, target, kind, query, None if members is None else list(members))
+
+
+@pytest.fixture(scope="class")
+def described(server):
+    return list(operations(server, create_token(server, "planox2", kind="ping")))
+
+
+class TestEveryOperation:
+    def test_an_unknown_or_misspelt_parameter_is_refused_and_changes_nothing(self, server, described):
+        assert server.post("kept").status == 200
+        before, tried = server.replay("resource=all"), 0
+        for operation in described:
+            for query, members, name in operation.strays():
+                response = operation.ask(server, query, members, STRICT if operation.is_lenient else ())
+                assert response.status == 400, (operation, name, response.body[:300])
+                assert operation.method == "HEAD" or unknown(response) == [name], operation
+            tried += 1
+        assert tried > 120
+        assert server.replay("resource=all") == before
+
+    def test_a_complete_request_with_a_stray_parameter_does_nothing(self, server):
+        before, erasure = server.replay("resource=all"), {"unique_id": "kept", "reason": "a test"}
+        for target, body, name in (
+            ("/v1/erasures", erasure | {"dry_run": True}, "dry_run"),
+            ("/v1/erasures?strict=false&dry_run=true", erasure, "dry_run"),
+            ("/api/v1/audit_events_fmp/erase", erasure | {"dry_run": True}, "dry_run"),
+            ("/v1/compactions?dry_run=true", {"policy": "latest"}, "dry_run"),
+            ("/v1/compactions", {"policy": "latest", "dryRun": True}, "dryRun"),
+            ("/api/v1/tokens/create", {"kind": "admin", "name": "a", "permission": "events/replay"}, "permission"),
+        ):
+            response = server.ask("POST", target, body)
+            assert unknown(response) == [name], target
+        assert response.json["errors"][0]["detail"].endswith("perhaps permissions")
+        assert server.replay("resource=all") == before
+
+    def test_only_the_listed_routes_are_lenient_and_they_name_what_they_ignore(self, server, described):
+        ignoring = [one for one in described if one.ask(server, "stray=1", {}).header(IGNORED) == "stray"]
+        assert ignoring == [one for one in described if one.is_lenient]
+        assert len({one.path for one in ignoring}) == len(LENIENT)
+        assert server.ask("GET", "/console/?stray=1").status == 200
+
+    def test_the_explicit_form_and_names_with_an_underscore_are_accepted(self, server):
+        body = {"_csrf": "a", "page": {"size": 1, "_x": 1}}
+        response = server.ask("POST", CREATE.replace("create", "index?strict=true&_=17"), body)
+        assert (response.status, response.header(IGNORED)) == (200, None)
+        assert response.header("preference-applied") == "handling=strict"
+
+
+class TestParameters:
     def test_a_misspelt_member_is_named_or_refused_with_nothing_recorded(self, cluster):
         body = event("p-1", stoptime="2026-11-25")
         assert unknown(cluster.ask("POST", CREATE, body, cluster.token, STRICT)) == ["stoptime"]
@@ -66,13 +144,11 @@ class TestParameters:
         assert (response.status, response.header(IGNORED)) == (200, "stoptime")
         assert response.header("preference-applied") is None
 
-    def test_a_misspelt_filter_of_an_export_is_named_or_refused(self, cluster):
+    def test_a_misspelt_filter_of_an_export_is_refused(self, cluster):
         def export(query):
             return ask(cluster.port, "GET", f"/v1/export?{query}", headers=bearer(cluster.token))
 
-        response = export("hostname=c&filters=host_name:c")
-        assert (response.status, response.header(IGNORED)) == (200, "hostname, filters")
-        assert unknown(export("hostname=c&strict=true")) == ["hostname"]
+        assert unknown(export("hostname=c&filters=host_name:c")) == ["hostname", "filters"]
         response = export("host_name=c&strict=true")
         assert (response.status, response.header("preference-applied")) == (200, "handling=strict")
         assert b"p-1" not in response.body
@@ -90,7 +166,7 @@ class TestParameters:
 
 
 class TestBulkPosts:
-    def test_a_strict_bulk_post_is_200_and_shippers_may_add_members(self, cluster):
+    def test_a_bulk_post_is_200_and_shippers_may_add_members(self, cluster):
         body = json_lines([event(f"a-{n}", **{"@timestamp": 1, "tags": ["x"]}) for n in range(300)])
         response = bulk(cluster, body, "/v1/events?strict=true&date_order=dmy")
         assert (response.status, response.header("daybook-date-order")) == (200, "dmy")
@@ -102,16 +178,21 @@ class TestBulkPosts:
 
     def test_refused_events_make_it_422_and_the_others_are_recorded(self, cluster):
         events = [event("b-0"), event("b-1", start_time="soon"), event("b-2", application="x"), event("b-3")]
-        for target in ("/v1/events/dry-run?strict=true", "/v1/events?strict=true"):
+        for target in ("/v1/events/dry-run", "/v1/events"):
             assert recorded(cluster, "b-") == []
             response = bulk(cluster, json_lines(events), target)
             assert response.status == 422, target
             assert [line["code"] for line in response.lines] == [200, 400, 400, 200], target
             assert counts(response)["first-failed"] == 2, target
         assert recorded(cluster, "b-") == ["b-0", "b-3"]
-        assert bulk(cluster, json_lines(events), "/v1/events").status == 200
         # The leader refuses this one.
         assert bulk(cluster, json_lines([event("b-0", notes=[1], expected_revision=0)])).status == 422
+
+    def test_every_recorded_event_has_its_line(self, cluster):
+        names = [f"{number:0255}" for number in range(8000)]
+        response = bulk(cluster, json_lines(map(event, names)))
+        assert response.status == 200 and len(response.body) > BODY_BYTES
+        assert [line["data"]["unique_id"] for line in response.lines] == names
 
     def test_a_value_other_than_true_or_false_is_refused(self, cluster):
         for query in ("strict=1", "strict=", "strict"):

@@ -11,7 +11,7 @@ import pytest
 from support.cluster import GATEWAY
 from support.harness import is_ready, until
 from support.stored_files import holding
-from support.wire import ask, event
+from support.wire import event
 
 SECOND = "b"
 OTHER = {GATEWAY: SECOND, SECOND: GATEWAY}
@@ -68,7 +68,7 @@ class Scene:
         self.expected[name] = []
 
     def metrics(self, gateway):
-        lines = ask(self.cluster.gateway_port(gateway), "GET", "/metrics").body.decode().splitlines()
+        lines = self.cluster.ask("GET", "/metrics", to=gateway).body.decode().splitlines()
         return {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1]) for line in lines if line[0] != "#"}
 
     def holder(self):

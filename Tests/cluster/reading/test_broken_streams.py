@@ -15,14 +15,13 @@ from support.machine import finished, own_network, require_namespaces
 from support.nginx import nginx
 from support.ports import allocate
 from support.two_applications import api
-from support.wire import event, json_lines
+from support.wire import event
 
 EVENT_COUNT = 6_000
 READS = (
     *("/v1/events", "/v1/events?follow=true", "/v1/erasures/matches?q=script:Nightly&part=0"),
     *(f"/v1/export?format={form}" for form in ("ndjson", "csv", "json", "tar")),
 )
-POSTS = ("/v1/events", "/v1/events/dry-run")
 COMMANDS = (("replay",), ("export", "--format", "ndjson"), ("export", "--format", "csv"))
 # nginx speaks HTTP/1.0 to the gateway by default. With a temporary file, it would read the whole stream at once.
 PLAIN_NGINX = "proxy_max_temp_file_size 0; client_body_buffer_size 1m;"
@@ -34,19 +33,14 @@ class Site:
         # The inner of two proxies ends a broken stream in order, so only a closing row tells.
         self.urls = [server.url, *(f"http://127.0.0.1:{port}" for port in (proxy, outer_proxy))]
         self.ways = {"1.0": ("--http1.0", server.url), "1.1": ("--http1.1", server.url), "nginx": ("--http1.1", self.urls[1])}
-        # Each line is refused at length.
-        self.lines = server.directory / "lines"
-        self.lines.write_bytes(json_lines([{"a": 1}] * 20_000))
 
-    def curl(self, way, method, target, token):
+    def curl(self, way, target, token):
         version, url = self.ways[way]
-        body = ("-H", "Content-Type: application/x-ndjson", "--data-binary", f"@{self.lines}") if method == "POST" else ()
-        words = [require("curl"), "-sSfN", version, "-H", f"Authorization: Bearer {token}", *body, url + target]
+        words = [require("curl"), "-sSfN", version, "-H", f"Authorization: Bearer {token}", url + target]
         return subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
 
     def requests(self):
-        routes = [("GET", target) for target in READS] + [("POST", target) for target in POSTS]
-        return [(way, *route) for way in self.ways for route in routes]
+        return [(way, target) for way in self.ways for target in READS]
 
     def command(self, words, url):
         variables = self.server.client_variables() | {"DAYBOOK_TO": url}
@@ -94,12 +88,12 @@ class TestBrokenStreams:
     def test_every_streaming_route_is_tried(self, site):
         paths = site.server.call("GET", "/openapi.json")["paths"]
         streaming = {(method.upper(), path) for path in paths for method, item in paths[path].items() if item.get("x-streaming")}
-        tried = {(method, target.partition("?")[0]) for _, method, target in site.requests()}
+        tried = {("GET", target.partition("?")[0]) for target in READS}
         assert {route for route in streaming if route[0] != "HEAD"} == tried
 
     def test_a_whole_stream_ends_without_an_error(self, site):
         for request in site.requests():
-            if "follow" not in request[2]:
+            if "follow" not in request[1]:
                 with site.curl(*request, site.server.admin_token) as process:
                     code, output = finish(process)
                 assert code == 0 and output.count(b"\n") >= EVENT_COUNT, request

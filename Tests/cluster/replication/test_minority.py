@@ -78,8 +78,8 @@ class TestTwoOfThreeDown:
         whole = {"script_name": "s", "host_name": "h", "file_name": "f", "start_time": "2026-11-24"}
         body = json_lines([{"unique_id": "b-1"}, {"unique_id": "b-2", **whole}])
         response = cluster.ask("POST", "/v1/events", body, cluster.token, NDJSON)
-        assert response.status in (200, 503)
-        if response.status == 200:
+        assert response.status == 503
+        if response.header("daybook-events"):
             assert [line["status"] for line in response.lines] == ["missing-param", "not-ready"]
 
     def test_a_stale_read_is_answered_and_says_its_age(self, cluster):
@@ -142,11 +142,10 @@ def test_a_revision_behind_an_event_that_must_be_sent_again_is_not_recorded(clus
         with paused(cluster, *followers(cluster)):
             connection.request("POST", "/v1/events", json_lines(lines), dict(bearer(cluster.token) + NDJSON))
             response = connection.getresponse()
-            start = json.loads(response.readline())
-        assert start["status"] == "not-ready"
-        *_, end, other = [json.loads(line) for line in response]
-    assert end["status"] == "not-ready"
-    assert other["status"] == "action-successful"
+        start, *_, end, other = [json.loads(line) for line in response]
+    assert response.status == 503
+    assert [line["status"] for line in (start, end, other)] == ["not-ready"] * 3
+    assert "Send all of it again" in end["message"], "the end was submitted"
 
 
 class TestStoppedLeader:

@@ -40,9 +40,9 @@ def append(cluster, name):
     """Posts one batch, and returns the ids of the recorded events."""
     events = [event(f"{name}-{number}", notes=["x" * 15000]) for number in range(BATCH)]
     response = post_bulk(cluster, events)
-    if response.status == 503:
+    if response.status == 503 and not response.header("daybook-events"):
         return []
-    assert response.status == 200, response.body[:300]
+    assert response.status in (200, 503), response.body[:300]
     assert [line for line in response.lines if line["code"] not in (200, 503)] == []
     pairs = zip(events, response.lines, strict=False)
     return [sent["unique_id"] for sent, line in pairs if line["code"] == 200]

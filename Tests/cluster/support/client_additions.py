@@ -27,7 +27,7 @@ HEADERS = {
     "If-None-Match": ("*",),
     "X-HTTP-Method-Override": ("DELETE",),
 }
-OTHER_SCHEMES = ("Basic c3RhZ2luZzpzZWNyZXQ=", "Negotiate YIIC", 'Digest username="a", nc=1', "NTLM", "")
+OTHER_SCHEMES = ("Basic c3RhZ2luZzpzZWNyZXQ=", "Negotiate YIIC", 'Digest username="a", nc=1', "NTLM", "", "Bearer eyJ.e30.x", "Bearer")
 VIEWS = ("default", "Full", "with_permissions", "summary", "full", "none", "", "ü", None)
 MEMBERS = {
     "application_view": VIEWS,

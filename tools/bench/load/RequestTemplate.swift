@@ -29,7 +29,7 @@ struct RequestTemplate {
 
     /// All events from the first one on.
     static func replay(host: String, token: String, fields: String) -> RequestTemplate {
-        let query = fields.isEmpty ? "" : "&fields=\(fields)&strict=true"
+        let query = fields.isEmpty ? "" : "&fields=\(fields)"
         let lines = [
             "GET /v1/events?from=0\(query) HTTP/1.1", "Host: \(host)",
             "Authorization: Bearer \(token)",

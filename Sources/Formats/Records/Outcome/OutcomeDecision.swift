@@ -29,6 +29,19 @@ package struct OutcomeDecision: Equatable, Sendable {
         return NotesScanner.decision(of: notes.span) != nil
     }
 
+    /// Whether a member of this name, given without escapes, can decide an outcome.
+    package static func isDecided(byName name: Span<UInt8>) -> Bool {
+        var key = WordKey()
+        for offset in name.indices where name[offset] != UInt8(ascii: "_") {
+            guard let letter = WordKey.letter(ascii: UInt32(name[offset])) else { return false }
+            key.append(letter: letter)
+        }
+        switch OutcomeVocabulary.shared.keywords[key] {
+        case .outcomeName, .statusName, .successName, .errorName, .ok, .error: return true
+        case .failed, .badStatus, .noError, nil: return false
+        }
+    }
+
     package let outcome: EventOutcome
     /// nil if no note decided.
     package let reason: Reason?

@@ -225,8 +225,7 @@ async function holdCase(signal) {
     const shown = plan;
     if (!shown) throw new Error("Nothing was held yet. Wait for the count, then choose Hold.");
     if (shown.isEmpty && !given.has("anyway")) throw new Error("Nothing was held: correct the fields, or tick the box.");
-    // Without `strict`, an older gateway would ignore the period.
-    await ask("/v1/case-holds?strict=true", { body: { name: given.get("name"), reason: given.get("reason"), ...shown.scope } });
+    await ask("/v1/case-holds", { body: { name: given.get("name"), reason: given.get("reason"), ...shown.scope } });
     newCase = String(given.get("name"));
     say(`Case ${newCase} ${!shown.count || shown.isEmpty ? "is saved. Check its count in the list" : `holds ${shown.count}`}`);
   });

@@ -19,10 +19,9 @@ const PASSWORDS_OFF = "The FileMaker script Daybook Log In also stops working fo
 const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
 
 /**
- * With `strict`, an older gateway refuses instead of locking people out unasked.
  * @param {string} method @param {Row} [body] members that are left out keep their values @param {string} [remark]
  */
-const change = (method, body, remark) => changeAccess((stops) => ask(stops ? `${PATH}?stop_at_lockout=true&strict=true` : PATH, { method, body }), remark);
+const change = (method, body, remark) => changeAccess((stops) => ask(stops ? `${PATH}?stop_at_lockout=true` : PATH, { method, body }), remark);
 
 /** @param {Row | undefined} response @returns {Promise<boolean>} whether anything changed */
 async function report(response) {

@@ -6,8 +6,9 @@ package enum OpenAPIDocument {
     private static let description =
         "Paths match byte for byte. Under `/api/`, a path or method that no route takes is 500 "
         + "`route-non-existent`. Parameters of the compatible surface come from the JSON body and from "
-        + "the query string; the body wins. Unknown parameters are ignored and named in the header "
-        + "`Daybook-Ignored-Parameters`, or refused with `strict=true` or `Prefer: handling=strict`. "
+        + "the query string; the body wins. Unknown parameters are refused. Posting events, logging in "
+        + "and out, registering, pings, health and metrics only name them in the header "
+        + "`Daybook-Ignored-Parameters`, unless the request has `strict=true`. "
         + "Lengths count bytes of UTF-8. "
         + "A session acts for the application in the header `Daybook-Application`, if there is one. "
         + logDescription
@@ -220,7 +221,7 @@ private struct Operation {
             return route.response.types
         }
         let problem = ("application/problem+json", Problem.schema)
-        if route.hasStrictLines(code) {
+        if route.hasLines(code) {
             return route.response.types + (code == 422 ? [] : [problem])
         }
         guard isCompatible, Envelope.refusalCodes.contains(code) else { return [problem] }
@@ -230,7 +231,7 @@ private struct Operation {
     }
 
     private func handlingHeaders(_ code: Int) -> [(name: String, isRequired: Bool)] {
-        var names: [String] = route.hasStrictLines(code) ? ["Daybook-Events"] : []
+        var names: [String] = route.hasLines(code) ? ["Daybook-Events"] : []
         if code == 200 { names += ["Preference-Applied", "Daybook-Ignored-Parameters"] }
         func confirms(_ name: ParameterName) -> Bool {
             guard code == 200 else { return false }
@@ -289,8 +290,8 @@ private struct Operation {
 }
 
 extension Route {
-    /// Whether a strict bulk post can have this status with a line for each event.
-    fileprivate func hasStrictLines(_ code: Int) -> Bool {
+    /// Whether a bulk post can have this status with a line for each event.
+    fileprivate func hasLines(_ code: Int) -> Bool {
         body == .events && [200, 401, 422, 503].contains(code)
     }
 

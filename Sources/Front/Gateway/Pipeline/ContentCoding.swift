@@ -10,7 +10,7 @@ package enum ContentCoding: Sendable {
     private static let plainCodings: Set<String> = ["identity", "utf-8", "utf8"]
 
     /// Whether the request's body is gzip. Refuses any other coding, and gzip in gzip.
-    static func isGzip(_ head: HTTPHead, _ bytes: Span<UInt8>) throws(Refusal) -> Bool {
+    package static func isGzip(_ head: HTTPHead, _ bytes: Span<UInt8>) throws(Refusal) -> Bool {
         let codings = head.list("content-encoding", in: bytes).filter { !plainCodings.contains($0) }
         guard codings.allSatisfy(isGzip), codings.count < 2 else {
             var refusal = Refusal(

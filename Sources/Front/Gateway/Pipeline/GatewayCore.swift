@@ -129,6 +129,22 @@ package struct GatewayCore {
         return BodyDecompression(http, on: route.surface, limit: min(route.bodyLimit, limit))
     }
 
+    /// The declared charset of a JSON body that is not UTF-8, and the route's limit for the converted
+    /// body. Many clients declare another charset and send UTF-8, so the bytes come first.
+    package mutating func declaredCharset(
+        _ http: borrowing HTTPConnection
+    ) -> (name: String, bodyLimit: Int)? {
+        let (head, bytes, body) = (http.head, http.bytes.span, http.body)
+        guard let name = MediaType.otherCharset(head.contentType, bytes),
+            case .route(let route) = state.router.match(head.method, path: head.path, in: bytes),
+            route.body == .parameters || route.body == .events
+        else { return nil }
+        // ASCII in UTF-16 passes for UTF-8, but no JSON has a zero byte.
+        let isWide = bytes.copy(body.prefix(2)).contains(0)
+        guard isWide || UTF8Validation.firstDefect(bytes, in: body) != nil else { return nil }
+        return (name, route.bodyLimit)
+    }
+
     // MARK: The whole request
 
     /// Routes and checks a request, and returns the work that the server must do for it. Applies
@@ -213,6 +229,9 @@ package struct GatewayCore {
         if route.options.contains(.publishable), state.settings.publishesTree {
             // A token is not needed, but it identifies the client, which may then wait for a proof.
             _ = try? authenticate(route, head, raw, counting: incoming.source, at: time)
+        } else if route.options.contains(.optionalToken) {
+            credential =
+                (try? authenticate(route, head, raw, counting: nil, at: time)) ?? .anonymous
         } else if route.needsToken || !isNative {
             try requireLeader(route, head, raw, at: time.now)
             if route.needsToken {
@@ -247,9 +266,8 @@ package struct GatewayCore {
             do throws(Refusal) {
                 query = try NativeQuery(head.query, raw, of: route)
             } catch {
-                // Ignore a malformed query on anonymous routes, such as health checks and public
-                // tiles.
-                if credential != .anonymous { throw error }
+                // Health checks and metrics ignore a malformed query.
+                if route.needsToken { throw error }
             }
         }
         var request = Request(

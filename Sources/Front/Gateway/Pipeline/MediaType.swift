@@ -15,8 +15,24 @@ enum MediaType {
         isMedia("application/x-ndjson", range, bytes)
     }
 
-    /// Compares type and subtype, without case. Parameters such as a charset have no effect on JSON
-    /// (RFC 8259 section 11), and the body is validated as UTF-8 in any case.
+    /// The value of the parameter `charset`; nil if there is none, or it is UTF-8.
+    static func otherCharset(_ range: Range<Int>?, _ bytes: Span<UInt8>) -> String? {
+        guard var rest = range else { return nil }
+        while !rest.isEmpty {
+            var end = rest.lowerBound
+            while end < rest.upperBound, bytes[end] != UInt8(ascii: ";") { end += 1 }
+            let part = HTTPCharacters.trimmed(bytes, rest.lowerBound..<end)
+            if HTTPCharacters.matches(bytes, part.prefix(8), "charset=") {
+                if HTTPCharacters.matches(bytes, part.dropFirst(8), "utf-8") { return nil }
+                let name = bytes.copy(part.dropFirst(8)).filter { $0 != UInt8(ascii: "\"") }
+                return String(decoding: name, as: UTF8.self)
+            }
+            rest = min(end + 1, rest.upperBound)..<rest.upperBound
+        }
+        return nil
+    }
+
+    /// Compares type and subtype, without case and without parameters.
     private static func isMedia(
         _ type: StaticString, _ range: Range<Int>?, _ bytes: Span<UInt8>
     ) -> Bool {

@@ -63,6 +63,10 @@ package final class Route: Sendable {
         static let unrecorded: Options = .init(rawValue: 1 << 9)
         /// A refusal loses an event, so repeated ones become a finding.
         static let recordsEvents: Options = .init(rawValue: 1 << 10)
+        /// It ignores unknown parameters unless the request is strict. All other routes refuse them.
+        static let lenient: Options = .init(rawValue: 1 << 11)
+        /// It needs no token, and shows more with one.
+        static let optionalToken: Options = .init(rawValue: 1 << 12)
     }
 
     package let surface: Surface

@@ -1,10 +1,9 @@
 import Bytes
 import HTTPWire
 
-// `Prefer: handling=strict` (RFC 7240 section 4.4) and `strict=true`. The route says which
-// parameters exist. A strict request with others is refused before anything is done; for any other
-// request a response header names them. The lines of bulk posts are not looked at.
-
+/// Refuses parameters that a route does not know, before anything is done. A lenient route only names
+/// them in a response header, unless the request has `strict=true` or `Prefer: handling=strict`
+/// (RFC 7240 section 4.4).
 enum StrictRequests {
     /// Validates a request to a compatible route. `set` has the parameters; `bytes` is what their
     /// body was parsed from.
@@ -35,8 +34,7 @@ enum StrictRequests {
             try? set.read(bytes, body: 0..<0, query: head.query)
         }
         handling.isStrict = try isStrict(head, bytes, set)
-        // Otherwise that is left to the route, which may not read this part at all.
-        if handling.isStrict, let malformed { throw malformed }
+        if let malformed, handling.isStrict || !route.options.contains(.lenient) { throw malformed }
         try reportUnknownParameters(route, set, bytes, &handling)
     }
 
@@ -60,11 +58,12 @@ enum StrictRequests {
         besides views: [ParameterName] = [], _ handling: inout RequestHandling
     ) throws(Refusal) {
         var unknown = UnknownParameters()
-        for name in views { unknown.add(Array(name.text.utf8), isInQuery: false) }
         unknown.find(in: set, bytes, of: route)
         unknown.find(in: set.query, of: route)
-        guard !unknown.isEmpty else { return }
-        guard !handling.isStrict else { throw unknown.refusal }
+        if !unknown.isEmpty, handling.isStrict || !route.options.contains(.lenient) {
+            throw unknown.refusal(on: route)
+        }
+        for name in views { unknown.add(Array(name.text.utf8), isInQuery: false) }
         handling.ignoredParameters = unknown.headerValue
     }
 }

@@ -4,6 +4,7 @@ import JSON
 import Records
 
 /// The parameters of a request that its route does not have. Allocates nothing if there are none.
+/// Names that begin with `_`, which clients add to get past caches, do not count.
 struct UnknownParameters {
     /// Names that are reported. Of further ones it is only said that they exist.
     static let countLimit: Int = 10
@@ -61,7 +62,9 @@ struct UnknownParameters {
             var text: [UInt8] = []
             document.appendUnescaped(group, from: bytes, to: &text)
             text.append(UInt8(ascii: "."))
+            let start = text.count
             document.appendUnescaped(name, from: bytes, to: &text)
+            if text[start...].first == UInt8(ascii: "_") { continue }
             if !route.parameters.contains(where: { $0.name.text.utf8.elementsEqual(text) }) {
                 add(text, isInQuery: false)
             }
@@ -92,6 +95,7 @@ struct UnknownParameters {
     }
 
     mutating func add(_ name: [UInt8], isInQuery: Bool) {
+        guard name.first != UInt8(ascii: "_") else { return }
         guard entries.count < Self.countLimit else {
             hasMore = true
             return
@@ -105,20 +109,26 @@ struct UnknownParameters {
                 isInQuery: isInQuery))
     }
 
-    /// The response to a strict request.
-    var refusal: Refusal {
+    func refusal(on route: Route) -> Refusal {
         let faults: [ParameterFault] = entries.map { entry in
             var fault = ParameterFault(
                 entry.name + (entry.isCut ? "*" : ""), .unrecognized,
                 "this route has no such parameter in the "
-                    + (entry.isInQuery ? "query string" : "body"))
+                    + (entry.isInQuery ? "query string" : "body") + Self.hint(entry, route))
             fault.isUnknownName = true
             return fault
         }
         let subject: String =
             hasMore ? "More than \(Self.countLimit) parameters are" : "A parameter is"
-        return Refusal(
-            .invalidParam, "\(subject) unknown, and the request is strict.", faults: faults)
+        return Refusal(.invalidParam, "\(subject) unknown.", faults: faults)
+    }
+
+    private static func hint(_ entry: Entry, _ route: Route) -> String {
+        let body = route.parameters.map(\.name.text)
+        let query = route.query.filter { $0.place == .query }.map { "\($0.name)" }
+        if body.contains(entry.name) { return "; it belongs in the body" }
+        if query.contains(entry.name) { return "; it belongs in the query string" }
+        return Spelling.nearest(to: entry.name, among: body + query).map { "; perhaps \($0)" } ?? ""
     }
 
     /// The value of `Daybook-Ignored-Parameters`: percent-encoded names. `*` stands for what is left

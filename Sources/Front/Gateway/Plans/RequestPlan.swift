@@ -53,5 +53,6 @@ package enum RequestPlan: Sendable {
     case ready(verbose: Bool)
     /// Respond with whether the node in this process votes and has caught up.
     case member
-    case metrics(UnreadTimes)
+    /// `showsNames`: the names of monitors and the destinations of backups.
+    case metrics(UnreadTimes, showsNames: Bool)
 }

@@ -42,13 +42,17 @@ package enum BackupStatus {
         return view
     }
 
-    package static func appendMetrics(_ book: BackupBook?, to output: inout [UInt8]) {
+    /// Without `showsNames`, destinations are numbered.
+    package static func appendMetrics(
+        _ book: BackupBook?, showsNames: Bool, to output: inout [UInt8]
+    ) {
         guard let rows = book?.rows, !rows.isEmpty else { return }
         var text = Exposition()
         func gauge(_ name: String, _ help: String, _ value: (BackupRow) -> Int64) {
             text.metric(name, "gauge", help)
-            for row in rows {
-                let label = row.last.destination.unicodeScalars.map {
+            for (number, row) in zip(1..., rows) {
+                let name = showsNames ? row.last.destination : "\(number)"
+                let label = name.unicodeScalars.map {
                     $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)"
                 }
                 text.sample("{destination=\"\(label.joined())\"}", value(row))

@@ -17,6 +17,10 @@ struct EventParsing {
     private(set) var contradictsDateOrder = false
     /// Faults of times that are none by the application's present settings, and might be by others.
     private var conventionFaults = 0
+    private var kept: KeptMembers = .init()
+    /// Buffers for notes that are not stored as sent.
+    private var newNotes: [UInt8] = []
+    private var newDocument: JSONDocument = .init()
     /// It may have been recorded when the settings were others.
     var mayBeRepeated: Bool { faults.count == conventionFaults }
 
@@ -35,6 +39,8 @@ struct EventParsing {
         parameters.fileName = required(.fileName, Limits.longStringBytes, set)
         readTimes(set, times)
         readNotes(&set, bytes)
+        if !set.hasOnly(EventRoutes.create.parameters) { keepUnknownMembers(&set, bytes) }
+        redactNotes(&set)
         parameters.updatedIn = optional(.updatedIn, Limits.shortStringBytes, set)
         views = RequestedViews(set, &faults)
         readExpectedRevision(set, bytes)
@@ -117,6 +123,62 @@ struct EventParsing {
             set.document.appendCanonical(node, from: bytes, to: &set.text)
             parameters.canonicalNotes = canonical..<set.text.count
         }
+    }
+
+    /// Adds the unknown parameters that must not get lost to the notes.
+    private mutating func keepUnknownMembers(_ set: inout ParameterSet, _ bytes: Span<UInt8>) {
+        guard kept.collect(set, bytes, isShortened: false) else { return }
+        if addKeptNotes(&set) { return }
+        _ = kept.collect(set, bytes, isShortened: true)
+        if addKeptNotes(&set) { return }
+        fault(
+            .notes, .tooLong, "\(Limits.notesBytes) bytes at most, with the members kept as notes")
+    }
+
+    private mutating func addKeptNotes(_ set: inout ParameterSet) -> Bool {
+        newNotes.removeAll(keepingCapacity: true)
+        newNotes.append(UInt8(ascii: "["))
+        if let notes = parameters.notes, parameters.canonicalNotes?.count != "[]".utf8.count {
+            newNotes.append(contentsOf: set.text[notes].dropFirst().dropLast())
+            newNotes.append(UInt8(ascii: ","))
+        }
+        newNotes.append(contentsOf: kept.notes)
+        newNotes.append(UInt8(ascii: "]"))
+        return replaceNotes(&set)
+    }
+
+    /// Redacts the secrets of tokens before the event is hashed, so that a retry is a duplicate.
+    private mutating func redactNotes(_ set: inout ParameterSet) {
+        // The second pass finds tokens that are written with escapes.
+        for pass in 1...2 {
+            guard let sent = parameters.notes, let canonical = parameters.canonicalNotes,
+                TokenRedaction.mayHaveToken(set.text.span.extracting(canonical))
+            else { return }
+            let text = Array(set.text[pass == 1 ? sent : canonical])
+            newNotes = TokenRedaction.redact(text)
+            if newNotes != text, !replaceNotes(&set) {
+                return fault(.notes, .notAllowed, "the secret of a token that cannot be redacted")
+            }
+        }
+    }
+
+    /// Makes `newNotes` the event's notes. Returns false if a post could not have had them.
+    private mutating func replaceNotes(_ set: inout ParameterSet) -> Bool {
+        guard newNotes.count <= Limits.notesBytes else { return false }
+        // An outer array stands for the event, whose nesting is limited.
+        newNotes.insert(UInt8(ascii: "["), at: 0)
+        newNotes.append(UInt8(ascii: "]"))
+        let json = newNotes
+        guard (try? newDocument.parse(json.span)) != nil,
+            let notes = newDocument.firstChild(of: newDocument.root)
+        else { return false }
+        let start = set.text.count
+        set.text.append(contentsOf: json.dropFirst().dropLast())
+        let end = set.text.count
+        newDocument.appendCanonical(notes, from: json.span, to: &set.text)
+        parameters.notes = start..<end
+        parameters.canonicalNotes = end..<set.text.count
+        return true
     }
 
     private mutating func readExpectedRevision(_ set: ParameterSet, _ bytes: Span<UInt8>) {

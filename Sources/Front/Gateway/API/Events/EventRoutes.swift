@@ -15,7 +15,7 @@ package enum EventRoutes {
             .required(.hostName, .text(255)), .required(.fileName, .text(1_024)),
             .required(.startTime, .time), .optional(.stopTime, .time), .optional(.notes, .values),
             .optional(.updatedIn, .text(255)), .optional(.expectedRevision, .integer),
-        ], options: [.unrecorded, .recordsEvents], data: EventJSON.receipt
+        ], options: [.unrecorded, .recordsEvents, .lenient], data: EventJSON.receipt
     ) { request, bytes, state, features throws(Refusal) in
         .append(try features.events.plan(&request, bytes, &features.warnings, state))
     }
@@ -45,7 +45,7 @@ package enum EventRoutes {
     static let bulk: Route = .init(
         [.post], "/v1/events", summary: "Record many events, with one response line for each",
         permission: ("audit_events_fmp", "create"), query: BulkOptions.parameters,
-        body: .events, options: [.streaming, .recordsEvents],
+        body: .events, options: [.recordsEvents, .lenient],
         response: .media("application/x-ndjson")
     ) { request, _, state, _ throws(Refusal) in
         .bulk(request.credential, try BulkOptions(request, state))
@@ -55,7 +55,7 @@ package enum EventRoutes {
     static let dryRun: Route = .init(
         [.post], "/v1/events/dry-run", summary: "Validate many events without recording them",
         permission: ("audit_events_fmp", "create"), query: BulkOptions.parameters,
-        body: .events, options: .streaming, response: .media("application/x-ndjson")
+        body: .events, response: .media("application/x-ndjson")
     ) { request, _, state, _ throws(Refusal) in
         .dryRun(request.credential, try BulkOptions(request, state))
     }

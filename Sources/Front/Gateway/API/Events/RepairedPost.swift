@@ -6,7 +6,7 @@ import JSON
 ///
 /// - Half of a surrogate pair, which JavaScript leaves when it cuts a text inside an emoji, becomes
 ///   U+FFFD. Ids, tokens and times are never altered.
-/// - A query parameter that the route ignores may be repeated or badly encoded.
+/// - A query parameter that the route does not know may be repeated or badly encoded.
 ///
 /// Strict requests are not repaired.
 struct RepairedPost {
@@ -31,7 +31,7 @@ struct RepairedPost {
     ) throws(Refusal) {
         let (head, body) = (incoming.head, incoming.body)
         let escapes = JSONEscape.unpairedSurrogates(original, in: body)
-        let query = Self.withoutIgnoredValues(original.copy(head.query ?? 0..<0))
+        let query = Self.repaired(query: original.copy(head.query ?? 0..<0))
         guard !escapes.isEmpty || !query.isEmpty,
             (try? set.read(original, body: 0..<0, query: query.indices, in: query, mayBeEmpty: true))
                 != nil,
@@ -62,26 +62,39 @@ struct RepairedPost {
             let value = document[document.value(of: name)].range
             guard !bytes.equals(original.extracting(value), in: value) else { continue }
             let text = document.string(name, from: bytes)
+            if KeptMembers.keeps(Array((text ?? "").utf8)) { altered.append(.notes) }
             altered += (freeText + exactText).filter { $0.text == text }
         }
         return altered
     }
 
-    /// The query string with each ignored parameter named once and without a value, which is enough to
-    /// report it.
-    private static func withoutIgnoredValues(_ query: [UInt8]) -> [UInt8] {
-        var kept: [[UInt8]] = []
-        var ignored: [String] = []
+    /// The query string with each unknown parameter named once, which is enough to report it. Only
+    /// those that become notes keep their values, one to a line.
+    private static func repaired(query: [UInt8]) -> [UInt8] {
+        func text(_ sent: ArraySlice<UInt8>) -> String {
+            let spaced = sent.map { $0 == UInt8(ascii: "+") ? 0x20 : $0 }
+            return String(decoding: PercentEncoding.decode(spaced) ?? spaced, as: UTF8.self)
+        }
+        var known: [[UInt8]] = []
+        var unknown: [(name: String, values: [String])] = []
         for part in query.split(separator: UInt8(ascii: "&")) {
-            let sent = Array(part.prefix { $0 != UInt8(ascii: "=") })
-            let name = PercentEncoding.decode(sent) ?? sent
-            let text = PercentEncoding.encode(String(decoding: name, as: UTF8.self))
-            if UnknownParameters.takesInQuery(name.span, EventRoutes.create) {
-                kept.append(Array(part))
-            } else if ignored.count <= UnknownParameters.countLimit, !ignored.contains(text) {
-                ignored.append(text)
+            let sent = part.prefix { $0 != UInt8(ascii: "=") }
+            let name = text(sent)
+            let nameBytes = Array(name.utf8)
+            let isKept = KeptMembers.keeps(nameBytes)
+            let values = isKept ? [text(part.dropFirst(sent.count + 1))] : []
+            if UnknownParameters.takesInQuery(nameBytes.span, EventRoutes.create) {
+                known.append(Array(part))
+            } else if let index = unknown.firstIndex(where: { $0.name == name }) {
+                unknown[index].values += values
+            } else if isKept || unknown.count <= UnknownParameters.countLimit {
+                unknown.append((name, values))
             }
         }
-        return Array((kept + ignored.map { Array($0.utf8) }).joined(separator: "&".utf8))
+        let parts: [[UInt8]] = unknown.map { name, values in
+            let value = PercentEncoding.encode(values.joined(separator: "\n"))
+            return Array("\(PercentEncoding.encode(name))=\(value)".utf8)
+        }
+        return Array((known + parts).joined(separator: "&".utf8))
     }
 }

@@ -27,7 +27,6 @@ enum ExportRoutes {
         response: .media("application/x-ndjson") + .media("text/csv") + .json(EventExport.schema)
             + .media("application/x-tar")
     ) { request, bytes, state, _ throws(Refusal) in
-        try RemovalsParameter.refuse(in: request.query, "an export has no such rows: use a replay")
         let export = try ExportRequest(request, state)
         let query: RequestedQuery? = export.replay.form.query
         let details: [UInt8] = request.query.json(

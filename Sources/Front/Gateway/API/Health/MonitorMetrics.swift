@@ -3,7 +3,7 @@ package import Ledger
 import Monitoring
 package import Records
 
-/// Monitors and incidents in `GET /metrics`. That needs no token, so scripts and hosts are not named.
+/// Monitors and incidents in `GET /metrics`. Scripts and hosts are never named.
 package struct MonitorMetrics: Sendable {
     private var isEvaluating: Bool = false
     private var isCurrent: Bool = false
@@ -29,14 +29,18 @@ package struct MonitorMetrics: Sendable {
     /// One loop of a gateway evaluates at most.
     mutating func add(_ other: Self) { if other.isEvaluating { self = other } }
 
-    package func append(_ book: MonitorBook?, logEnd: Sequence, to output: inout [UInt8]) {
+    /// Without `showsNames`, the label `monitor` has a monitor's id.
+    package func append(
+        _ book: MonitorBook?, logEnd: Sequence, showsNames: Bool, to output: inout [UInt8]
+    ) {
         guard let book else { return }
+        let label: (MonitorRow) -> String = { showsNames ? $0.name : "\($0.id)" }
         var text = Exposition()
         text.one("daybook_monitors", "gauge", "Monitors of the cluster.", book.monitors.count)
         text.one(
             "daybook_incidents_total", "counter", "Incidents that were ever opened.",
             book.incidents.count)
-        Self.appendIncidents(book, to: &text)
+        Self.appendIncidents(book, label, to: &text)
         text.one(
             "daybook_gateway_monitors_evaluating", "gauge",
             "Whether this gateway evaluates the monitors.",
@@ -61,13 +65,15 @@ package struct MonitorMetrics: Sendable {
             "daybook_gateway_monitor_unreadable", "gauge",
             "1 for a monitor whose rule or history this gateway cannot read.")
         for case let row? in faultyIDs.map({ book.monitor($0) }) {
-            text.sample("{monitor=\"\(row.name)\"}", 1)
+            text.sample("{monitor=\"\(label(row))\"}", 1)
         }
         output.append(contentsOf: text.text.utf8)
     }
 
     /// Names of monitors need no escapes.
-    private static func appendIncidents(_ book: MonitorBook, to text: inout Exposition) {
+    private static func appendIncidents(
+        _ book: MonitorBook, _ label: (MonitorRow) -> String, to text: inout Exposition
+    ) {
         var counts: [UInt64: [ScriptProblem: Int]] = [:]
         for incident in book.incidents.open {
             counts[incident.key.monitor, default: [:]][incident.key.problem, default: 0] += 1
@@ -76,7 +82,7 @@ package struct MonitorMetrics: Sendable {
             "daybook_incidents_open", "gauge", "Open incidents. A series is absent without any.")
         for row in book.monitors {
             for (problem, count) in (counts[row.id] ?? [:]).sorted(by: { $0.key < $1.key }) {
-                text.sample("{monitor=\"\(row.name)\",problem=\"\(problem.slug)\"}", count)
+                text.sample("{monitor=\"\(label(row))\",problem=\"\(problem.slug)\"}", count)
             }
         }
     }

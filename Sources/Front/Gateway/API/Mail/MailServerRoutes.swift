@@ -23,7 +23,7 @@ enum MailServerRoutes {
         options: .destructive, response: .json(MailServerResponse.schema), extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
         try requireChangeable(request, state)
-        try request.readKnownMembers(bytes)
+        try request.readBody(bytes)
         let asked = try MailServerRequest(
             &request.parameters, replacing: state.directory?.mailServer)
         let random = request.entropy().secret
@@ -58,7 +58,7 @@ enum MailServerRoutes {
         options: .unrecorded, response: .json(TargetResponse.testSchema)
     ) { request, bytes, state, _ throws(Refusal) in
         try ProviderRoutes.requireAdministrator(request)
-        try request.readKnownMembers(bytes)
+        try request.readBody(bytes)
         let recipient = request.parameters.text(.email)
         if let recipient, !MailRules.isAddress(recipient) || !MailAddress.isValid(recipient) {
             request.parameters.fault(.email, .unrecognized, "one mail address")

@@ -148,7 +148,7 @@ enum DismissalRoutes {
         try MonitorRoutes.requireMonitors(state)
         let caller = try request.reach(state)
         let access = try EventAccess(request.credential, to: .index, state)
-        try request.readKnownMembers(bytes)
+        try request.readBody(bytes)
         let application: String = request.parameters.text(.application) ?? ""
         let key = ScriptKey(
             application: Array(application.utf8),

@@ -1,6 +1,4 @@
-import Bytes
 import JSON
-import Records
 
 /// Reads the members of a monitor's definition, and tells those that are cleared from those that are
 /// left out. Each function returns nil for a member that is left out or invalid.
@@ -43,23 +41,5 @@ struct MonitorMembers {
     {
         if isCleared(name) { return 0 }
         return reader.number(name, in: 0...limit, bytes).map { UInt32($0) }
-    }
-}
-
-extension Request {
-    /// Reads the body like `readBody`, but refuses unknown members even if the request is not
-    /// strict. With a misspelled one, a monitor would stay silent where somebody relies on it.
-    mutating func readKnownMembers(_ bytes: Span<UInt8>) throws(Refusal) {
-        try readBody(bytes)
-        var unknown = UnknownParameters()
-        unknown.find(in: parameters.set, bytes, of: route)
-        guard !unknown.isEmpty else { return }
-        let known: [String] = route.parameters.map(\.name.text)
-        let faults: [ParameterFault] = unknown.refusal.faults.map { fault in
-            let hint: String =
-                Spelling.nearest(to: fault.parameter, among: known).map { "; perhaps \($0)" } ?? ""
-            return ParameterFault(fault.parameter, fault.kind, fault.detail + hint)
-        }
-        throw Refusal(.invalidParam, "The body has an unknown member.", faults: faults)
     }
 }

@@ -38,7 +38,7 @@ enum MonitorRequest {
     ) throws(Refusal) -> MonitorDefinition {
         try MonitorRoutes.requireMonitors(state)
         let caller = try request.reach(state)
-        try request.readKnownMembers(bytes)
+        try request.readBody(bytes)
         var members = MonitorMembers(
             request.parameters, bytes, isUpdate: old != nil)
         let name: String = SubscriptionCreation.name(&members.reader)

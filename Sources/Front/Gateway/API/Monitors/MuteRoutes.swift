@@ -46,7 +46,7 @@ enum MuteRoutes {
         response: .json(MonitorJSON.schema),
         handler: MonitorRoutes.withMonitor { row, request, bytes, state throws(Refusal) in
             try requireQuietTimes(state)
-            try request.readKnownMembers(bytes)
+            try request.readBody(bytes)
             let id = request.parameters.number(.id, in: 1...Int64.max, bytes)
             try request.parameters.validate()
             guard let id else {

@@ -16,7 +16,7 @@ enum QuietTimeRequest {
     static func quietTime(
         for rule: MonitorRule, _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> QuietTime {
-        try request.readKnownMembers(bytes)
+        try request.readBody(bytes)
         var reader = request.parameters
         let now = request.time.wall
         // An empty value may come from an unset script variable. Treating it as absent would mute

@@ -29,10 +29,10 @@ struct Ping: Sendable {
             )
         }
         // Otherwise `?status=fail` would report a success.
-        guard !request.query.hasUnknown else {
+        guard !request.query.unknown.contains(where: Self.mayReportFailure) else {
             throw Refusal(
                 .invalidParam,
-                "The query has an unknown parameter: a ping takes `host`, `rid` and `create`. Report "
+                "The query reports a result, which a ping would not record. Report "
                     + "a failure as /ping/KEY/SLUG/fail or with an exit code, as /ping/KEY/SLUG/1, "
                     + "and send output as the body.")
         }
@@ -53,6 +53,15 @@ struct Ping: Sendable {
         time = request.time.wall
         let output = request.isOversized ? .unread : PingOutput(bytes.extracting(request.body))
         note = Self.note(path.signal, output, at: request.time.wall)
+    }
+
+    private static func mayReportFailure(_ parameter: (name: String, value: String)) -> Bool {
+        let name = Array(parameter.name.utf8)
+        guard name.first != UInt8(ascii: "_") else { return false }
+        return OutcomeDecision.isDecided(byName: name.span)
+            || ["exit", "code", "rc"].contains(parameter.name)
+            || OutcomeDecision.reportsFailure(status: parameter.name)
+            || OutcomeDecision.reportsFailure(status: parameter.value)
     }
 
     private static func uniqueID(_ bytes: [UInt8]) -> [UInt8] {

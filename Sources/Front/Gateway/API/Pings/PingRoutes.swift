@@ -16,7 +16,8 @@ enum PingRoutes {
             .query("host", .text, "where the job runs; by default the key's name"),
             .query("rid", .text, "joins the pings of one run, and must be new for each run"),
             .query("create", .text, "has no effect: every slug is accepted"),
-        ], body: .output, options: [.restOfPath, .recordsEvents], response: .media("text/plain"),
+        ], body: .output, options: [.restOfPath, .recordsEvents, .lenient],
+        response: .media("text/plain"),
         extraStatuses: [403, 404]
     ) { request, bytes, state, _ throws(Refusal) in
         try Authorization.requireDeployed(EventRoutes.create.permission, state)

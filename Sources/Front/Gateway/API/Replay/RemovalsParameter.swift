@@ -26,11 +26,6 @@ enum RemovalsParameter {
         }
     }
 
-    /// Refuses `removals=true` in the URL of a route that does not declare it, even without `strict`.
-    static func refuse(in query: NativeQuery, _ detail: String) throws(Refusal) {
-        if query.hasUndeclaredFlag("removals") { throw notAllowed(detail) }
-    }
-
     /// Refuses a replay that cannot have the rows, or whose position may be from before a restore.
     static func validate(
         _ plan: ReplayPlan, _ request: Request, _ bytes: Span<UInt8>, _ state: GatewayState

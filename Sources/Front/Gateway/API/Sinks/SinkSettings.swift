@@ -21,7 +21,7 @@ enum SinkSettings {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
         try request.parameters.validateInDeclaredOrder()
-        try validateRemovals(of: sink, request, state)
+        try validateRemovals(of: sink, state)
         if let search = start.search { return search }
         if let existing {
             let hint = StartHint.text(existing: existing, from: from)
@@ -60,7 +60,7 @@ enum SinkSettings {
         try request.parameters.validateInDeclaredOrder()
         var updated = row
         update.apply(to: &updated)
-        if let sink = updated.sink { try validateRemovals(of: sink, request, state) }
+        if let sink = updated.sink { try validateRemovals(of: sink, state) }
         guard update != SinkUpdate() else { return .subscription(row.name, of: Sink.application) }
         let change: DirectoryChange = .changeSink(row.id, .update(update))
         return SinkChangeRequest(change, auditedAs: "sinks/update", details: details(of: update))
@@ -134,10 +134,7 @@ enum SinkSettings {
     }
 
     /// Refuses settings under which rows about removals would not arrive.
-    private static func validateRemovals(
-        of sink: Sink, _ request: Request, _ state: GatewayState
-    ) throws(Refusal) {
-        try RemovalsParameter.refuse(in: request.query, "it belongs in the body")
+    private static func validateRemovals(of sink: Sink, _ state: GatewayState) throws(Refusal) {
         guard sink.options.contains(.removals) else { return }
         guard sink.kind == .webhook || sink.kind == .json else {
             throw RemovalsParameter.notAllowed("only for the kinds webhook and json")

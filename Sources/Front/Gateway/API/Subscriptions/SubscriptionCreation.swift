@@ -8,7 +8,6 @@ enum SubscriptionCreation {
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         try request.readBody(bytes)
-        try RemovalsParameter.refuse(in: request.query, "it belongs in the body")
         let credential: Credential = request.credential
         let name: String = name(&request.parameters)
         let existing: SubscriptionRow? = state.directory?.subscription(

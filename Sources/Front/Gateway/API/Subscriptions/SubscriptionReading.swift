@@ -15,10 +15,6 @@ enum SubscriptionReading {
         _ uses: inout WaitingSubscriptionUses
     ) throws(Refusal) -> RequestPlan {
         let page: EventPage = try requestedPage(of: row, request, state)
-        if !row.wantsRemovals {
-            try RemovalsParameter.refuse(
-                in: request.query, "the subscription was created without it")
-        }
         let access = try EventAccess(
             request.credential, to: .subscription(row.reach), state)
         var filter: EventFilter

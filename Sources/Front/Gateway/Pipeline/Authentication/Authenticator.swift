@@ -12,12 +12,16 @@ struct Authenticator {
     private var lastActing: Credential?
 
     /// Extracts the request's token from the ping URL or the `Authorization` header. Routes of the
-    /// compatible API fall back to the `token` parameter in `set`.
+    /// compatible API fall back to the `token` parameter in `set`, also if the header has a proxy's token.
     static func token(
         _ head: HTTPHead, _ bytes: Span<UInt8>, for route: Route, _ set: ParameterSet
     ) throws(Refusal) -> [UInt8] {
         if route.access == .pingKey { return PingRoutes.key(in: head, bytes) }
-        if let bearer = Credential.bearer(head, bytes) { return bearer }
+        if let bearer = Credential.bearer(head, bytes),
+            route.surface == .native || Credential.isOwn(bearer) || set[.token] == .absent
+        {
+            return bearer
+        }
         guard route.surface == .compatible else {
             throw Refusal(.invalidToken, "Send the token as `Authorization: Bearer TOKEN`.")
         }

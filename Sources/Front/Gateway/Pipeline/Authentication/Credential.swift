@@ -36,6 +36,9 @@ package struct Credential: Equatable, Sendable {
             id: TokenID(0), kind: .application, user: nil, application: "", permissions: [],
             isOfCluster: false))
 
+    /// Whether a token is meant for Daybook, even if it is wrong.
+    static func isOwn(_ token: [UInt8]) -> Bool { token.starts(with: "dbk_".utf8) }
+
     /// The token of the request's `Authorization: Bearer`; nil without one. Other schemes are meant
     /// for a proxy.
     static func bearer(_ head: HTTPHead, _ bytes: Span<UInt8>) -> [UInt8]? {

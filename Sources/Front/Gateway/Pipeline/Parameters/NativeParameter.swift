@@ -32,8 +32,7 @@ package struct NativeParameter: Sendable {
     /// Every route takes it, also a compatible one.
     static let strict: NativeParameter = .query(
         "strict", .flag,
-        "as `Prefer: handling=strict`: refuse unknown parameters; a bulk post fails if an event does"
-    )
+        "as `Prefer: handling=strict`: refuse unknown parameters and views on every route")
 
     /// A whole number that is a sequence or an index.
     static func sequence(_ name: StaticString, _ summary: StaticString) -> Self {

@@ -25,17 +25,17 @@ struct NativeQuery {
         route.query.contains { $0.place == .query && "\($0.name)" == "\(name)" }
     }
 
-    /// Whether the request has a parameter that is neither the route's nor `strict`.
-    var hasUnknown: Bool {
-        let known = (route.query.filter { $0.place == .query } + [.strict]).map { "\($0.name)" }
-        return query.parameters.contains {
-            !known.contains(String(decoding: query.text[$0.name], as: UTF8.self))
+    /// The parameters that the route does not declare.
+    var unknown: [(name: String, value: String)] {
+        query.parameters.compactMap {
+            if UnknownParameters.takesInQuery(query.text.span.extracting($0.name), route) {
+                return nil
+            }
+            return (
+                String(decoding: query.text[$0.name], as: UTF8.self),
+                String(decoding: query.text[$0.value], as: UTF8.self)
+            )
         }
-    }
-
-    /// Whether a parameter that the route does not declare is `true`.
-    func hasUndeclaredFlag(_ name: StaticString) -> Bool {
-        query.value(name).map { query.text[$0].elementsEqual("true".utf8) } ?? false
     }
 
     /// Whether the request has the parameter, even without a value.

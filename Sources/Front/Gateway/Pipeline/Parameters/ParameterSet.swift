@@ -153,7 +153,8 @@ struct ParameterSet {
         }
     }
 
-    private func known(_ name: Int, _ bytes: Span<UInt8>) -> ParameterName? {
+    /// The parameter, of any route, that the name at this node of `document` spells.
+    func known(_ name: Int, _ bytes: Span<UInt8>) -> ParameterName? {
         let node = document[name]
         guard !node.hasEscapes else {
             return ParameterName.allCases.first {

@@ -56,7 +56,8 @@ package struct RefusedPosts: Sendable {
             guard let id = Self.holder(of: token, state) else { continue }
             let isHidden =
                 reason == Refusal(.invalidToken).lossReason
-                && Credential.bearer(head, bytes) ?? token != token
+                && Credential.bearer(head, bytes).map { Credential.isOwn($0) && $0 != token }
+                    == true
             let hidden =
                 "invalid-token (a header `Authorization: Bearer` with another value hides this token)"
             return count(isHidden ? hidden : reason, of: id, state)

@@ -47,7 +47,7 @@ enum ProviderRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         try requireAdministrator(request)
         try requireRules(state)
-        try request.readKnownMembers(bytes)
+        try request.readBody(bytes)
         let random = request.entropy().secret
         let now = request.time.wall
         let asked = try ProviderRequest(&request.parameters, bytes, at: now, state)

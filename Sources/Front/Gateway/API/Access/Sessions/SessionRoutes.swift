@@ -13,7 +13,7 @@ enum SessionRoutes {
             .required(.application, .slug), .optional(.redirectURL, .text(2_048, isName: true)),
             .optional(.view, .view), .optional(.applicationView, .view),
             .optional(.sessionView, .view), .optional(.rememberMe, .flag),
-        ], data: SessionJSON.schema
+        ], options: .lenient, data: SessionJSON.schema
     ) { request, _, state, features throws(Refusal) in
         try Login.plan(&request, state, &features.rateLimits)
     }
@@ -35,7 +35,7 @@ enum SessionRoutes {
     static let delete: Route = .init(
         compatible: "sessions", "delete", summary: "Log out, or end another session",
         access: .anySession, parameters: [.optional(.id, .id)],
-        options: [.grantable, .destructive], data: CommandResponse.changedSchema
+        options: [.grantable, .destructive, .lenient], data: CommandResponse.changedSchema
     ) { request, bytes, state, _ throws(Refusal) in
         let session: SessionRow = try namedSession(&request, state)
         var command: CommandPlan = DirectoryPlan.command(

@@ -11,7 +11,7 @@ enum UserRoutes {
         parameters: [
             .required(.firstName, .name), .required(.lastName, .name), .optional(.phone, .slug),
             .optional(.companyName, .name),
-        ], data: UserJSON.schema,
+        ], options: .lenient, data: UserJSON.schema,
         selfServiceCheck: { credential, state throws(Refusal) in
             try ClientRegistration.check(credential, state)
         },

@@ -1,13 +1,15 @@
 // Invariants: the status reflects every line. The body is a prefix of the lines, each of them whole.
 
-/// The response to a strict bulk post, held back until every event is decided.
-package struct StrictBulkResponse: Sendable {
-    /// Bytes of lines in the body. Further lines are only counted.
-    package static let bodyBytes: Int = 4 * 1_024 * 1_024
-    /// The same while bulk requests hold all the memory that they may.
+/// The response to a bulk post, held back until every event is decided.
+package struct BulkResponse: Sendable {
+    /// Bytes of lines about failed events, which can be a hundred times longer than what was sent.
+    /// Further lines are only counted.
+    package static let failureBytes: Int = 4 * 1_024 * 1_024
+    /// Bytes of all lines while memory is short.
     package static let bodyBytesWhenShort: Int = 64 * 1_024
 
     private var body: [UInt8] = []
+    private var failureByteCount: Int = 0
     private var total: Int = 0
     private var listed: Int = 0
     private var refused: Int = 0
@@ -19,18 +21,21 @@ package struct StrictBulkResponse: Sendable {
     package init() {}
 
     /// Bytes of memory.
-    package var heldBytes: Int { body.capacity }
+    package var heldBytes: Int { body.count }
 
     /// Takes the line of the next event.
     package mutating func add(_ line: [UInt8], _ status: Status, isMemoryShort: Bool) {
-        let limit: Int = isMemoryShort ? Self.bodyBytesWhenShort : Self.bodyBytes
-        if listed == total, body.count + line.count <= limit {
+        // Late mail is the gateway's to retry: the event is recorded.
+        let isRecorded = status == .actionSuccessful || status == .mandrillEmailFailed
+        if !isRecorded { failureByteCount += line.count }
+        if listed == total, failureByteCount <= Self.failureBytes,
+            !isMemoryShort || body.count + line.count <= Self.bodyBytesWhenShort
+        {
             body += line
             listed += 1
         }
         total += 1
-        // Late mail is the gateway's to retry: the event is recorded.
-        guard status != .actionSuccessful, status != .mandrillEmailFailed else { return }
+        guard !isRecorded else { return }
         firstFailed = firstFailed ?? total
         if status.code == 429 || status.code >= 500 { retryable += 1 } else { refused += 1 }
         if status.code == 401 { hasTokenEnded = true }
@@ -44,7 +49,6 @@ package struct StrictBulkResponse: Sendable {
         return refused > 0 ? 422 : 200
     }
 
-    /// `headers` are those that a streamed response would have.
     package func answer(headers: [(StaticString, String)], retryAfterSeconds: Int) -> Response {
         var counts: String =
             "total=\(total), listed=\(listed), refused=\(refused), retry=\(retryable)"
