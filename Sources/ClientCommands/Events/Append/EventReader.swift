@@ -3,6 +3,7 @@ import CommandLine
 import EventFiles
 import ImportSuggestions
 import Linux
+import Records
 
 /// The events of a file or of standard input, in order.
 struct EventReader: ~Copyable {
