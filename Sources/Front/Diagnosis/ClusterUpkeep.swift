@@ -103,7 +103,7 @@ extension ClusterExamination {
             Finding(
                 isLow ? .diskFull : .roomNeeded, node: id(node),
                 problem: "\(title(node)) has \(free) free, and \(need).",
-                meaning: "\(effect) Nothing is lost, and reads still work. "
+                meaning: "\(effect) Nothing is lost. "
                     + roomRemedy(for: node, expiry),
                 host: expiry == nil ? host(node) : nil,
                 command: expiry.map(daybook) ?? Self.freeSpace))

@@ -245,6 +245,9 @@ final class NodeLinks {
         loop.core.state.logRules = max(loop.core.state.logRules, status.rules.version)
         loop.cluster.erasedThrough = loop.loops.newestErasure(knowing: loop.cluster.erasedThrough)
         loop.core.state.erasedThrough = loop.cluster.erasedThrough
+        loop.core.state.areDisksFull =
+            loop.cluster.nodes.contains { $0.status?.storage.disk.isLow == true }
+            && ClusterStatus.disksAreFull(loop.cluster.nodes)
         // A cluster in this process stands still with it.
         if let time = status.currentAt(
             madeAt: isOneProcess ? now : loop.standstill.earliestArrival(now: now))

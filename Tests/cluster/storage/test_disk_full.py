@@ -117,6 +117,24 @@ class TestThreeFullDisks:
         assert_all_there(cluster, acknowledged)
 
 
+@pytest.mark.cluster(**SMALL_DISKS, small=(1, 2, 3))
+def test_without_a_free_byte_each_refusal_names_the_disks(cluster):
+    for node in (1, 2, 3):
+        cluster.leave_free(node, 0)
+    until_told(cluster, is_full=True)
+    assert b"Reads go on" not in cluster.post("one").body
+    assert "reads still work" not in cluster.run("doctor", code=None).stdout
+
+    # The log takes commands until the space that it has reserved is used up.
+    def refusal():
+        response = cluster.ask("POST", "/v1/holds", {"unique_id": f"held-{next(numbers)}", "reason": "x" * 1000})
+        return response.status != 200 and response
+
+    numbers = itertools.count()
+    response = until(refusal, 120, "a command is refused", 0)
+    assert (response.status, response.json["reason"]) == (503, "disks-full"), response.body
+
+
 @pytest.mark.cluster(**SMALL_DISKS, small=(3,))
 class TestOneFullDisk:
     def test_two_nodes_go_on_and_the_full_one_neither_leads_nor_stops(self, cluster, acknowledged):

@@ -5,7 +5,7 @@ import Records
 import SegmentLog
 
 // The watermark: events stop before the disk is full, so that what makes room (sealing, compaction,
-// erasure, votes) always can be written. Reads go on, and it clears by itself.
+// erasure, votes) can be written, unless another program takes the rest. It clears by itself.
 
 /// This node's view of the cluster's disk space.
 struct DiskWatch {

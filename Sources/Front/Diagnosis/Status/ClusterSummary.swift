@@ -63,7 +63,7 @@ package struct ClusterSummary: StatusObject {
             return "The cluster's other addresses may still accept events."
         }
         if view.serves, view.disksAreFull {
-            return "Stored events are safe and can be read. "
+            return "Stored events are safe. "
                 + "New ones are accepted as soon as there is free space."
         }
         guard examination.takesEvents else {

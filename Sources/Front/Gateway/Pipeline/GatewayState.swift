@@ -53,6 +53,8 @@ package struct GatewayState {
     package var erasedThrough: LogIndex = .zero
     package var logEnd: Sequence = .zero
     package var logRules: LogRules = .v1
+    /// Whether too few nodes had disk space, by the last status.
+    package var areDisksFull: Bool = false
     var unreadMarks: [SubscriptionID: UnreadMark] = [:]
     package var targetSite: TargetSite = .init()
     package var mailSite: MailSite = .init()
@@ -95,6 +97,7 @@ package struct GatewayState {
     package func refuse(
         _ refusal: Refusal, on surface: Route.Surface, requestID: String
     ) -> Response {
+        let refusal = areDisksFull ? refusal.namingFullDisks : refusal
         var response = refusal.response(
             on: surface, requestID: requestID, retryAfterSeconds: UInt64(settings.retryAfterSeconds)
         )

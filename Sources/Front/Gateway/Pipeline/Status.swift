@@ -206,6 +206,16 @@ package struct Refusal: Error, Equatable, Sendable {
                 + "If this lasts, a segment may be damaged: run `daybook doctor`.")
     }
 
+    /// The same refusal, with full disks as its cause if it names none.
+    var namingFullDisks: Refusal {
+        guard status == .notReady, message == status.message else { return self }
+        return Refusal(
+            .notReady,
+            "The cluster does not answer, and its disks are full or nearly full. Send it again when "
+                + "there is room: `daybook doctor` says where.", reason: .disksFull,
+            isOutcomeUnknown: isOutcomeUnknown)
+    }
+
     /// An event was not appended, or nobody knows.
     package init(_ why: NotAppended) {
         switch why {
@@ -214,8 +224,8 @@ package struct Refusal: Error, Equatable, Sendable {
         case .full:
             self.init(
                 .notReady,
-                "The disks of the cluster are nearly full, so no events are taken. Reads go on; "
-                    + "send it again when there is room.", reason: .disksFull)
+                "The disks of the cluster are nearly full, so no events are taken. "
+                    + "Send it again when there is room.", reason: .disksFull)
         case .overloaded:
             self.init(
                 .notReady, "More events are under way than the cluster takes. Send it again.",

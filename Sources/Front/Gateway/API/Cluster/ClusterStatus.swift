@@ -76,9 +76,12 @@ package enum ClusterStatus {
     }
 
     /// Whether the leader refuses events for want of room, by the rule of `ReplicatedLog.lacksRoom`.
+    /// Without a leader, whether too many nodes lack room: a full disk cannot store a vote.
     package static func disksAreFull(_ nodes: [ClusterClient.Node]) -> Bool {
         let statuses = nodes.compactMap(\.status)
-        guard let leader = ClusterTopology(nodes).leader else { return false }
+        guard let leader = ClusterTopology(nodes).leader else {
+            return statuses.count { $0.storage.disk.isLow } > (nodes.count - 1) / 2
+        }
         let voters = leader.members.filter { $0.role == .voter }.map(\.id)
         let low = statuses.count { $0.storage.disk.isLow && voters.contains($0.node) }
         return leader.storage.disk.isLow || low > (voters.count - 1) / 2
