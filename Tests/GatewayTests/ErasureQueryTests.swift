@@ -28,8 +28,8 @@ import Times
     }
 
     @Test(arguments: [
-        ("ada", "a1"), ("ada host:h", "(a1 & a1)"), ("ada OR notes.a:1 OR started:>-1h", "a3"),
-        ("outcome:failed duration:>1s -ada", "n3"), ("-(ada bob)", "n2"),
+        ("ada", "a1"), ("ada host:h", "(a1 & a1)"), ("ada OR notes.a:1 OR recorded:>-1h", "a3"),
+        ("outcome:failed duration:>1s -ada started:>-1h", "n4"), ("-(ada bob)", "n2"),
         ("-bob ada outcome:ok", "(a1 & n2)"), ("ada OR outcome:ok OR bob", "(a2 | n1)"),
         ("(ada bob) OR -eve", "((a1 & a1) | n1)"),
     ])

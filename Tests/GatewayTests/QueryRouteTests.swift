@@ -174,7 +174,7 @@ struct QueryRouteTests {
     }
 
     private static func quotes(_ query: String, _ term: String) -> Bool {
-        let text = QuotedText(term: term)
+        let text = QuotedText(term: TextCondition(term: term, in: .all))
         return text.selects(QuotingRecord.quotations(inQuery: query, for: text, ["shop"]))
     }
 }

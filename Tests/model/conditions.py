@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple
 
 import times
-from expressions import And, Context, Expression, asks_for_other, conjuncts, required_times
+from expressions import And, Context, Expression, NotesText, Word, asks_for_other, conjuncts, required_times, terms
 from outcome_rules import OUTCOMES
 from texts import contains
 from violations import expect
@@ -104,7 +104,16 @@ class Query(NamedTuple):
         if "written_by" in parameters:
             conditions = [*conditions, ("written_by", parameters["written_by"])]
         zone: str = parameters.get("time_zone", "UTC") if parameters.get("filters_in_time_zone") else "UTC"
-        return cls(tuple(conditions), term, attributes, valid, text, Context(zone=zone))
+        context = Context(zone=zone, is_erasure="purpose" in parameters)
+        query = cls(tuple(conditions), term, attributes, valid, text, context)
+        return query._replace(is_valid=valid and not (context.is_erasure and query.has_blanks(parameters)))
+
+    def has_blanks(self, parameters: dict[str, Any]) -> bool:
+        """Whether a condition is blank, which an erasure refuses."""
+        texts = [term.text for term in terms(self.tree or And()) if isinstance(term, Word | NotesText)]
+        texts += [self.term.removeprefix("*").removesuffix("*")] * ("search.term" in parameters)
+        texts += [self.text] * ("q" in parameters)
+        return any(not text.strip() for text in texts) or any(value == "" for _, value in self.conditions)
 
     @property
     def tree(self) -> Expression:
@@ -161,4 +170,6 @@ class Query(NamedTuple):
             return False
         if not self.meets(entry, (*CONDITIONS, "written_by")) or not self.tree.holds(entry, self.context):
             return False
-        return not self.term or any(contains(entry, name, self.term) for name in self.attributes)
+        term = self.term.removeprefix("*").removesuffix("*") if self.context.is_erasure else self.term
+        stars = self.context.stars((self.term.startswith("*"), self.term.endswith("*")))
+        return not term or any(contains(entry, name, term, stars) for name in self.attributes)

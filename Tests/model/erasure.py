@@ -18,6 +18,8 @@ from texts import fold
 from violations import Violation, brief, expect, expect_status
 from world import quote
 
+# No drawn query has a part of it, which would be refused.
+REASON = "§§"
 QUOTING_ACTIONS = (
     "events/export",
     "subscriptions/create",
@@ -141,7 +143,12 @@ def check_named_nodes(world, report):
     check_files(world, [world.cluster.data(name) for name in checked])
 
 
-def confirm(world, ids, report):
+def erase_by_command(world, ids, *selection):
+    """Erases the events that the arguments select, which are `ids`, and checks the files."""
+    flags = ("--at-most", len(ids), "--reason", REASON, "--wait", "--json")
+    done = world.command("erase", *selection, *flags, codes=(0, 3))
+    report = json.loads(done.stdout)
+    expect(done.returncode == 3, bool(report["unchecked_nodes"]), "an erasure's exit code is wrong", "erased")
     for unique_id in ids:
         world.model.erase(unique_id)
         world.model.erased[unique_id] = world.model.erased[unique_id] or time.monotonic()
@@ -155,8 +162,7 @@ def erase_and_wait(world):
     if not free:
         return False
     ids = world.random.sample(free, min(len(free), world.random.choice((1, 1, 2, 3))))
-    done = world.command("erase", *ids, "--at-most", len(ids), "--reason", "request", "--wait", "--json")
-    confirm(world, ids, json.loads(done.stdout))
+    erase_by_command(world, ids, *ids)
     return True
 
 
@@ -169,7 +175,7 @@ def erase_by_search(world):
     model = world.model
     # The number of an event, or all but its last digit.
     term = values.unique_id(world)[4 : world.random.choice((8, 9, 9))]
-    selection = ("--search", term, "--attribute", "unique_id")
+    selection = ("--search", f"*{term}*", "--attribute", "unique_id")
     # An access request usually comes first.
     world.get(f"/v1/export?format=ndjson&search.term={quote(term)}")
     retention.compare_log(world)
@@ -193,12 +199,10 @@ def erase_by_search(world):
     previewed = {record["sequence"] for record in json.loads(listed)["records"]}
     is_right = certain <= previewed <= {entry.sequence for entry in quoting}
     expect(is_right, True, "the dry run of an erasure lists other records", "previews")
-    limit = ("--at-most", len(ids))
-    done = world.command("erase", *selection, *limit, "--reason", "request", "--wait", "--json")
+    erase_by_command(world, ids, *selection)
     world.sync()
     kept = sorted(sequence for sequence in certain if model.log[sequence].state != "erased")
     expect(kept, [], "a record that quotes an erased text stays", "erased")
-    confirm(world, ids, json.loads(done.stdout))
     return True
 
 
@@ -206,6 +210,10 @@ def erasable(model, tree: Expression) -> list[str]:
     return sorted(
         name for name, revisions in model.events.items() if holds_for_erasure(tree, revisions, Context())
     )
+
+
+def has_negation(tree: Expression) -> bool:
+    return isinstance(tree, Not) or (isinstance(tree, And | Or) and any(map(has_negation, tree.parts)))
 
 
 def preview_query(world, tree: Expression) -> tuple[str, list[str]]:
@@ -216,6 +224,10 @@ def preview_query(world, tree: Expression) -> tuple[str, list[str]]:
     ids: list[str] = erasable(world.model, tree)
     world.record.checked.add("previews")
     expect(sorted(listed["unique_ids"]), ids, "the dry run of an erasure lists other events", "previews")
+    if not has_negation(tree):
+        anywhere = Context(is_negated=True)
+        widened = [name for name, revisions in world.model.events.items() if holds_for_erasure(tree, revisions, anywhere)]
+        expect(listed.get("inside_words", 0), len(widened) - len(ids), "an erasure miscounts the texts inside words", "previews")
     drawn_queries.count_use(world, "erasure", Query(text=text), len(ids))
     return text, ids
 
@@ -254,12 +266,10 @@ def erase_by_query(world) -> bool:
     start: int = model.end
     world.get(f"/v1/export?format=ndjson&q={quote(text)}")
     world.sync()
-    limit: tuple[str, int] = ("--at-most", len(ids))
-    done = world.command("erase", f"--query={text}", *limit, "--reason", "request", "--wait", "--json")
+    erase_by_command(world, ids, f"--query={text}")
     world.sync()
     kept: list[int] = [entry.sequence for entry in requests(model) if entry.sequence >= start]
     expect(kept, [], "a record that quotes an erased text stays", "erased")
-    confirm(world, ids, json.loads(done.stdout))
     return True
 
 
@@ -274,7 +284,7 @@ def delete_user(world):
     if not world.model.users:
         create_user(world)
     name, epoch = world.model.users.pop(0), world.epoch()
-    done = world.command("user", "delete", f"{name}@example.com", "--wait", codes=(0, 1))
+    done = world.command("user", "delete", f"{name}@example.com", "--wait", codes=(0, 1, 3))
     if done.returncode == 1:
         # The command was repeated, and the user was gone already.
         expect(world.epoch() != epoch, True, "a user cannot be deleted")

@@ -6,6 +6,7 @@ Nothing here parses a query: the test draws a tree, and query_text.py writes it 
 import json
 import operator
 import re
+import zlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from decimal import Decimal
@@ -13,7 +14,7 @@ from typing import Any, NamedTuple
 
 import times
 from model import Entry, current_of
-from texts import contains, fold
+from texts import ANYWHERE, Stars, contains, fold
 
 WORD_ATTRIBUTES: tuple[str, ...] = ("script_name", "host_name", "file_name", "updated_in", "notes")
 NUMBER: re.Pattern[str] = re.compile(r"-?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?")
@@ -29,10 +30,22 @@ ANYTHING: Pattern = ("", "")
 
 
 class Context(NamedTuple):
-    """How the times of a request are read."""
+    """How the times and texts of a request are read."""
 
     now: int = 0
     zone: str = "UTC"
+    is_erasure: bool = False
+    is_negated: bool = False
+
+    def stars(self, written: Stars) -> Stars:
+        """Only the texts that an erasure selects by are whole words."""
+        return written if self.is_erasure and not self.is_negated else ANYWHERE
+
+
+def stars_of(text: str) -> Stars:
+    """The stars with which a query writes this text. Only a bare word can have one in front."""
+    number = zlib.crc32(text.encode()) % 4
+    return (number == 0 and bool(re.fullmatch("[a-z0-9]+", text)), number < 2)
 
 
 def fits(pattern: Pattern, text: str) -> bool:
@@ -48,9 +61,10 @@ def fits(pattern: Pattern, text: str) -> bool:
 class Word:
     text: str
 
-    def holds(self, entry: Entry, context: Context) -> bool:
+    def holds(self, entry: Entry, context: Context, written: Stars | None = None) -> bool:
         is_id: bool = fold(self.text) == fold(entry.unique_id)
-        return is_id or any(contains(entry, name, self.text) for name in WORD_ATTRIBUTES)
+        stars = context.stars(written or stars_of(self.text))
+        return is_id or any(contains(entry, name, self.text, stars) for name in WORD_ATTRIBUTES)
 
 
 @dataclass(frozen=True)
@@ -60,7 +74,8 @@ class PastedMember:
     value: str
 
     def holds(self, entry: Entry, context: Context) -> bool:
-        return any(Word(self.name + colon + self.value).holds(entry, context) for colon in (":", ": ", " : "))
+        words = (Word(self.name + colon + self.value) for colon in (":", ": ", " : "))
+        return any(word.holds(entry, context, (False, False)) for word in words)
 
 
 @dataclass(frozen=True)
@@ -68,7 +83,7 @@ class NotesText:
     text: str
 
     def holds(self, entry: Entry, context: Context) -> bool:
-        return contains(entry, "notes", self.text)
+        return contains(entry, "notes", self.text, context.stars((False, stars_of(self.text)[1])))
 
 
 @dataclass(frozen=True)
@@ -173,7 +188,7 @@ class Not:
     part: "Expression"
 
     def holds(self, entry: Entry, context: Context) -> bool:
-        return not self.part.holds(entry, context)
+        return not self.part.holds(entry, context._replace(is_negated=not context.is_negated))
 
 
 @dataclass(frozen=True)
@@ -235,5 +250,7 @@ def holds_for_erasure(tree: Expression, revisions: list[Entry], context: Context
     if isinstance(tree, And | Or):
         combine: Callable[[Any], bool] = all if isinstance(tree, And) else any
         return combine(holds_for_erasure(part, revisions, context) for part in tree.parts)
-    tested: list[Entry] = [current_of(revisions)] if isinstance(tree, Not | Outcome | Duration) else revisions
+    is_of_run = isinstance(tree, Not | Outcome | Duration) or (isinstance(tree, Time) and tree.field == "started")
+    tested: list[Entry] = [current_of(revisions)] if is_of_run else revisions
+    context = context._replace(is_erasure=True)
     return any(entry.state == "live" and tree.holds(entry, context) for entry in tested)

@@ -1,6 +1,5 @@
 """Operations on monitors and dismissals, and runs for the monitors to judge."""
 
-import json
 from typing import Any
 
 import erasure
@@ -54,7 +53,9 @@ def create(world: World, name: str, members: dict[str, Any]) -> None:
     (world.cluster.secrets / incidents.PAGER).write_text(f"{pager}\n{'k' * 32}\n")
     definition: dict[str, Any] = {"name": name} | DEFAULTS | members
     earlier: list[int] = [row["id"] for row in incidents.read_incidents(world, world.admin)]
-    created: dict[str, Any] = send(world, "/v1/monitors", definition)
+    # The default need not be sent.
+    sent = {name: value for name, value in definition.items() if (name, value) != ("per", "script")}
+    created: dict[str, Any] = send(world, "/v1/monitors", sent)
     row: dict[str, Any] = without_cleared(definition) | {
         "reach": "own" if "application" in members else "all"
     }
@@ -210,8 +211,7 @@ def erase_failed_run(world: World) -> None:
     text: str = values.secret(run.unique_id)
     create(world, "quoting", draw_members(world) | {"query": text})
     delete(world, "quoting")
-    done = world.command("erase", "--search", text, "--at-most", 1, "--reason", "request", "--wait", "--json")
-    erasure.confirm(world, [run.unique_id], json.loads(done.stdout))
+    erasure.erase_by_command(world, [run.unique_id], "--search", text)
 
 
 def miss_and_hang(world: World) -> None:

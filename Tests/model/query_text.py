@@ -21,6 +21,7 @@ from expressions import (
     Term,
     Time,
     Word,
+    stars_of,
     terms,
 )
 
@@ -128,10 +129,10 @@ class Writer:
     def word(self, text: str) -> str:
         is_pasted: bool = text.lower() in map(str.lower, PASTED)
         is_bare: bool = bool(BARE_WORD.fullmatch(text)) and not OPERATOR.match(text) and not text.isupper()
-        if is_pasted and self.sometimes(0.8):
+        before, after = ("*" * has_star for has_star in stars_of(text))
+        if is_pasted and not after and self.sometimes(0.8):
             return text
-        star: str = "*" * self.sometimes(0.1)
-        return f"{star}{text}{star}" if is_bare and self.sometimes(0.7) else quoted(text) + star
+        return f"{before}{text}{after}" if before or (is_bare and self.sometimes(0.7)) else quoted(text) + after
 
     def field(self, term: Term) -> str:
         name, *path = field_of(term) or ()
@@ -142,7 +143,7 @@ class Writer:
     def value(self, term: Term) -> str:
         match term:
             case NotesText(text):
-                return self.pattern((text,)) + "*" * self.sometimes(0.1)
+                return self.pattern((text,)) + "*" * stars_of(text)[1]
             case Member(_, (number,), comparison) if comparison:
                 return comparison + number
             case Field(_, pattern) | Member(_, pattern):

@@ -1,7 +1,5 @@
 """Operations and checks for nodes on small disks (`--disks`). Without those they do nothing."""
 
-import json
-
 import erasure
 import failures
 import retention
@@ -36,8 +34,7 @@ def erase_everywhere(world: World) -> bool:
     ]
     if not world.cluster.disks or not ids:
         return False
-    done = world.command("erase", *ids, "--at-most", len(ids), "--reason", "request", "--wait", "--json")
-    erasure.confirm(world, ids, json.loads(done.stdout))
+    erasure.erase_by_command(world, ids, *ids)
     return True
 
 

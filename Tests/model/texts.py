@@ -29,13 +29,34 @@ def notes_as_sent(entry: Entry, *, may_escape: bool = True) -> str:
     return to_json(entry.row["notes"], entry.unique_id, may_escape=may_escape)
 
 
-def contains(entry: Entry, attribute: str, text: str) -> bool:
+# Whether the start and the end of a text may lie inside a word.
+Stars = tuple[bool, bool]
+ANYWHERE: Stars = (True, True)
+
+
+def has_text(text: str, value: str, stars: Stars) -> bool:
+    text, value = fold(text), fold(value)
+    if stars == ANYWHERE:
+        return text in value
+
+    def continues(characters: str) -> bool:
+        """Whether the first character is in a word that goes on."""
+        classes = ["w" if each.isalnum() or unicodedata.combining(each) else each for each in characters[:3]]
+        return bool(re.match(r"w[._@+'-]?w", "".join(classes)))
+
+    return any(
+        (stars[0] or not continues(value[match.start() :: -1])) and (stars[1] or not continues(value[match.start() + len(text) - 1 :]))
+        for match in re.finditer(f"(?={re.escape(text)})", value)
+    )
+
+
+def contains(entry: Entry, attribute: str, text: str, stars: Stars = ANYWHERE) -> bool:
     value: Any = entry.row.get(attribute)
     if value is None:
         return False
     if attribute != "notes":
-        return fold(text) in fold(value)
-    if "\\" in text and fold(text) in fold(notes_as_sent(entry)):
+        return has_text(text, value, stars)
+    if "\\" in text and has_text(text, notes_as_sent(entry), stars):
         return True
     notes: str = notes_as_sent(entry, may_escape=False)
-    return fold(text) in fold(ESCAPE.sub(lambda escape: json.loads(f'"{escape[0]}"'), notes))
+    return has_text(text, ESCAPE.sub(lambda escape: json.loads(f'"{escape[0]}"'), notes), stars)

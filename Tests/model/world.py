@@ -201,8 +201,10 @@ class World:
 
         def attempt():
             done = self.cluster.command(*arguments, token=self.admin.token)
-            self.retries += done.returncode == 3
-            return done.returncode != 3 and done
+            # An erasure that could not check every node prints its result, and exits with 3 too.
+            is_unready = done.returncode == 3 and not (3 in codes and done.stdout)
+            self.retries += is_unready
+            return not is_unready and done
 
         done = self.wait(attempt, Violation("alive", f"`{arguments[0]}` keeps failing"))
         if done.returncode not in codes:

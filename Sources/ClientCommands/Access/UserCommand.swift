@@ -130,7 +130,7 @@ package enum UserCommand {
         let warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
         words.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
         try settled.get()
-        return .done
+        return CheckedNodes(state).exitCode
     }
 
     private static func create(_ arguments: Arguments) throws -> ExitCode {

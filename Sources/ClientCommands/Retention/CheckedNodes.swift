@@ -25,6 +25,11 @@ struct CheckedNodes {
         unchecked = cluster.view.nodes.filter { !$0.isReachable }.map(\.id)
     }
 
+    /// An erasure is done only when no node may still have the bytes.
+    var exitCode: ExitCode {
+        unchecked.isEmpty && removed.isEmpty && setAside.isEmpty ? .done : .notReady
+    }
+
     var responding: [UInt64] { checked + pending.map(\.node) }
 
     /// The nodes that are not known to be done, as clauses that continue a sentence.

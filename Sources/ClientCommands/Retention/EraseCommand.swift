@@ -23,8 +23,8 @@ package enum EraseCommand {
                 command with their number as --at-most, and a --reason. A file of --ids-from needs no
                 --at-most; its --dry-run only shows how the file is read.
 
-                An event is erased even if only an earlier revision matches. The parts of a --query may
-                match different revisions; outcome, duration and negations go by the newest one.
+                A text matches whole words, except at an end with a *, and may be in any revision. Start,
+                duration, outcome and negations go by the current revision.
 
                 --query and --search also erase Daybook's own records of exports, reads and
                 subscriptions that quote the text, and list where else the text remains.
@@ -77,6 +77,9 @@ package enum EraseCommand {
 
     private static func erase(_ arguments: Arguments) throws -> ExitCode {
         let filters: [String] = try arguments.filters()
+        if let term = arguments.value("search"), TextCondition(erasing: term) == nil {
+            throw UsageError("--search is blank, and would match every event")
+        }
         if let query = arguments.value("query") { return try erase(matching: query, arguments) }
         let selects =
             arguments.value("search") != nil || !filters.isEmpty
@@ -171,7 +174,7 @@ package enum EraseCommand {
         }
         BackupLines.printErasureNote(client)
         try saveReceipt(of: [id], files, client, arguments)
-        return .done
+        return files?.exitCode ?? .done
     }
 
     /// The gateway's response, with the nodes that were checked.
@@ -277,23 +280,22 @@ package enum EraseCommand {
         if !isTrial { try ErasureReceipt.validate(path: arguments.value("receipt")) }
         let client = try HTTPClient(arguments)
         let search = try ErasureSelection(arguments, client)
-        if !isTrial, StandardStream.output.isTerminal, !arguments.isSet("json"),
-            search.isQuoted(in: reason)
-        {
+        if TextCondition.isAny(of: search.allTexts, inReason: arguments.value("reason") ?? "") {
             throw CommandFailure(
                 .refused,
                 "nothing was erased: --reason contains the text to be erased, and a reason is kept "
                     + "for good. Give one without that text, such as a ticket number")
         }
-        search.printWarnings(
-            reason: arguments.value("reason") ?? "", explains: !arguments.isSet("json"))
+        if !arguments.isSet("json") { Warnings.print("selecting events with \(search.understood)") }
+        for warning in search.idleExclusions { Warnings.print("warning: \(warning)") }
         guard isTrial || search.idleExclusions.isEmpty else {
             throw CommandFailure(.refused, "correct or remove that exclusion: nothing was erased")
         }
         let matched: MatchedEvents = try search.events()
+        matched.insideWords = try search.insideWords(beside: matched, arguments)
         matched.warnOfCompacted()
         if matched.ids.isEmpty, !arguments.isSet("json") {
-            SearchCommand.hint(at: arguments.value("search"))
+            SearchCommand.hint(at: arguments.value("search")?.filter { $0 != "*" })
         }
         if isTrial {
             let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)
@@ -301,7 +303,7 @@ package enum EraseCommand {
             // These come last, so that a long list does not hide them.
             defer {
                 if let caution = matched.caution { Warnings.print("warning: \(caution)") }
-                if !arguments.isSet("json") { search.warnOfCorrectedDates(among: matched) }
+                matched.insideWords?.print(erased: 0)
             }
             if StandardStream.output.isTerminal, !arguments.isSet("json") {
                 let preview = ErasurePreviewText(matched, holds, client)
@@ -323,13 +325,12 @@ package enum EraseCommand {
                 "\(Counted.text(matched.ids.count, "unique_id matches", "unique_ids match")), more than "
                     + "--at-most \(most ?? 0): nothing was erased")
         }
-        return try erase(
-            matched.ids, foundBy: search, missing: matched.missing, reason, client, arguments)
+        return try erase(matched.ids, foundBy: search, matched: matched, reason, client, arguments)
     }
 
     /// If a search found the unique_ids, none of them was erased before.
     private static func erase(
-        _ ids: [String], foundBy search: ErasureSelection?, missing: MissingEvents = [],
+        _ ids: [String], foundBy search: ErasureSelection?, matched: MatchedEvents? = nil,
         _ reason: String, _ client: HTTPClient,
         _ arguments: Arguments
     ) throws -> ExitCode {
@@ -348,7 +349,8 @@ package enum EraseCommand {
             through: run.erasedCount > 0 || index > 0 ? index : nil, client, arguments)
         report(
             (run.erasedCount, run.eventCount, run.refused), areMatches ? quotes : nil, files,
-            understood: search?.understood, missing: missing, isJSON: arguments.isSet("json"))
+            understood: search?.understood, matched: matched, isJSON: arguments.isSet("json"))
+        matched?.insideWords?.print(erased: run.erasedCount)
         if run.erasedCount > 0 || index > 0 { BackupLines.printErasureNote(client) }
         // The records of matches lie between those of the first and the last request.
         let unlocated: [String] = run.unlocatedIDs
@@ -357,12 +359,12 @@ package enum EraseCommand {
         try saveReceipt(
             of: needsAll ? unlocated : Array(unlocated.prefix(margin) + unlocated.suffix(margin)),
             events: run.newestEvents, records: quotes.erasedSequences, files, client, arguments)
-        return run.refused.isEmpty ? .done : .refused
+        return run.refused.isEmpty ? files?.exitCode ?? .done : .refused
     }
 
     private static func report(
         _ result: (ids: Int, events: UInt64, refused: [String]), _ searched: ErasedQuotes?,
-        _ files: CheckedNodes?, understood: String?, missing: MissingEvents, isJSON: Bool
+        _ files: CheckedNodes?, understood: String?, matched: MatchedEvents?, isJSON: Bool
     ) {
         if isJSON {
             var output: [UInt8] = []
@@ -371,7 +373,8 @@ package enum EraseCommand {
             object.member("events", result.events, to: &output)
             object.member("refused", result.refused, to: &output)
             if let understood { object.member("understood", understood, to: &output) }
-            missing.append(in: &object, to: &output)
+            (matched?.missing ?? []).append(in: &object, to: &output)
+            matched?.insideWords?.append(&object, to: &output)
             files?.append(&object, to: &output)
             searched?.append(&object, to: &output)
             object.close(to: &output)
@@ -395,93 +398,4 @@ package enum EraseCommand {
         StandardStream.output.write(
             quotes.result + "erased \(counts) hidden\(end)" + quotes.warnings)
     }
-}
-
-/// The unique_ids of events that match, each once, in the order of the log.
-final class MatchedEvents {
-    /// Most that one command erases.
-    static let limit = 1_000_000
-
-    /// The gateway's warning that these are nearly all events.
-    var caution: String?
-    private(set) var ids: [String] = []
-    private var sequences: [[UInt8]: [UInt64]] = [:]
-    private var revisions: Int = 0
-    /// The reasons for which further events may have matched.
-    var missing: MissingEvents = []
-
-    func warnOfCompacted() {
-        guard missing.contains(.compacted) else { return }
-        Warnings.print(
-            "warning: compacted revisions could not be searched. An event that matched only in such "
-                + "a revision is not found, and stays: erase it by its unique_id, or by a text that it still has"
-        )
-    }
-
-    /// The sequences of the event's matching revisions; nil if it has none.
-    func sequences(of id: String) -> [UInt64]? { sequences[Array(id.utf8)] }
-
-    func add(_ id: String, _ sequence: UInt64) {
-        let key = Array(id.utf8)
-        if sequences[key] == nil { ids.append(id) }
-        sequences[key, default: []].append(sequence)
-        revisions += 1
-    }
-
-    func take(_ row: [UInt8]) {
-        guard let answer = try? JSONAnswer(row) else { return }
-        let root = answer.document.root
-        // Skip the stubs of erased events, which have no text.
-        guard let id = answer.optionalText("unique_id", root), !answer.isTrue("erased", root) else {
-            return
-        }
-        add(id, UInt64(answer.text("sequence", root)) ?? 0)
-    }
-
-    /// Programs read this from a pipe.
-    func text(_ quotes: ErasedQuotes) -> String {
-        let advice: String = ". To erase them: --at-most \(max(ids.count, 1)) --reason TEXT\n"
-        let counts: String =
-            "\(Counted.text(ids.count, "unique_id")) with "
-            + Counted.text(revisions, "revision that matches", "revisions that match")
-        return ids.map { Printable.identifier($0) + "\n" }.joined() + quotes.preview
-            + quotes.warnings
-            + "\(counts); nothing was changed"
-            + (ids.isEmpty && quotes.isEmpty ? "\n" : advice)
-    }
-
-    func json(_ quotes: ErasedQuotes, _ holds: HeldMatches, understood: String) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("dry_run", true, to: &output)
-        object.member("understood", understood, to: &output)
-        object.member("unique_ids", ids, to: &output)
-        holds.append(&object, to: &output)
-        if let caution { object.member("caution", caution, to: &output) }
-        object.member("revisions", UInt64(revisions), to: &output)
-        missing.append(in: &object, to: &output)
-        quotes.append(&object, to: &output)
-        object.close(to: &output)
-        return output + [0x0A]
-    }
-}
-
-/// Collects them from a replay.
-struct MatchedRows: RowOutput {
-    private let matched: MatchedEvents
-
-    init(_ matched: MatchedEvents) { self.matched = matched }
-
-    func expect(until: UInt64) {}
-
-    func report(_ missing: MissingEvents) -> MissingEvents {
-        matched.missing.formUnion(missing.subtracting(.expired))
-        return []
-    }
-
-    func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError) {
-        for row in rows[range].split(separator: 0x0A) { matched.take(Array(row)) }
-    }
-
-    func finish() throws(SystemError) {}
 }

@@ -7,43 +7,59 @@ import Times
 
 /// The matches of an erasure's selecting flags: events, and the cluster's own records.
 struct ErasureSelection {
-    /// The replay for `--search` and the filters; nil if there is only a query.
-    private let listing: ReplayQuery?
+    /// The conditions of `--search` and the filters.
+    private let replay: ReplayQuery
     private let matches: QueryMatches?
+    /// The query that also matches inside words; nil if that is the given one.
+    private let widenedQuery: String?
     private let term: String?
     /// The search term, or else the values of the filters.
     private let texts: [String]
     private let client: HTTPClient
-    private let period: ErasurePeriod
     /// All conditions as the gateway has read them.
     let understood: String
     /// Why an exclusion spares no event.
     let idleExclusions: [String]
 
     init(_ arguments: Arguments, _ client: HTTPClient) throws {
-        var replay = try ReplayQuery(arguments)
-        replay.text = ""
-        let hasConditions: Bool = !replay.conditions.isEmpty
-        replay.conditions.append(("purpose", "erasure"))
+        replay = try ReplayQuery(arguments)
         let query: String? = try arguments.query()
-        listing = query == nil || hasConditions ? replay : nil
         let filters = try zip(arguments.givenFilters, arguments.filters()).map {
             try Self.understand($0, sent: $1, client)
         }
         matches = try query.map { try QueryMatches($0, client) }
         term = arguments.value("search")
+        let hasText = matches?.texts.isEmpty == false || arguments.value("search") != nil
+        widenedQuery = try hasText ? Self.widen(query, client) : nil
         texts = Self.texts(arguments)
         self.client = client
         idleExclusions =
             try arguments.all("filter").compactMap { try Self.idleExclusion(filter: $0, client) }
             + (matches?.warnings ?? [])
-        period = ErasurePeriod(
-            filters.filter { $0.hasPrefix("started:") } + [matches?.understood].compactMap(\.self))
         let place = arguments.value("attribute").map { " in \($0)" } ?? ""
         let text = term.map { "the text \(EventQuery.quote($0))\(place)" }
         let conditions = ([text] + filters + [matches?.understood]).compactMap(\.self)
         understood = conditions.map { conditions.count > 1 ? "(\($0))" : $0 }.joined(
             separator: " AND ")
+    }
+
+    /// Also makes sure that the gateway matches whole words.
+    private static func widen(_ query: String?, _ client: HTTPClient) throws -> String? {
+        let request = IdempotentRequest.post("/v1/erasures/plan", [("q", query ?? "id:*")])
+        let plan: JSONAnswer
+        do throws(CommandFailure) {
+            plan = try JSONAnswer(try client.answer(to: request))
+        } catch {
+            // Whoever may not erase can still try a --search.
+            guard error.slug == "permission-denied" else { throw error }
+            return nil
+        }
+        guard let widened = plan.optionalText("widened", plan.document.root) else {
+            throw CommandFailure(
+                .refused,
+                "the gateway is too old to match whole words: upgrade it; nothing was erased")
+        }
+        return widened == plan.text("understood", plan.document.root) ? nil : widened
     }
 
     private static func idleExclusion(filter: String, _ client: HTTPClient) throws -> String? {
@@ -81,7 +97,7 @@ struct ErasureSelection {
     }
 
     private static func texts(_ arguments: Arguments) -> [String] {
-        if let term = arguments.value("search"), !term.isEmpty { return [term] }
+        if let term = arguments.value("search") { return [term] }
         return arguments.all("filter").compactMap { filter in
             guard let (condition, value) = EventCondition.named(in: filter), condition.quotesEvents,
                 !filter.hasPrefix("not_"), value != ""
@@ -90,75 +106,72 @@ struct ErasureSelection {
         }
     }
 
-    var allTexts: [String] { texts + (matches?.texts ?? []) }
+    private var search: TextCondition? { term.flatMap { TextCondition(erasing: $0) } }
 
-    /// Filters and the members of notes are compared whole.
-    private var matchesInsideWords: Bool {
-        guard (term ?? "").isEmpty else { return true }
-        guard let matches, !matches.texts.isEmpty else { return false }
-        guard let typed = try? TypedQuery(matches.query, now: .now, times: TimeReading()) else {
-            return true
+    /// The texts that are to be erased, without stars.
+    var allTexts: [String] {
+        (search.map { [String(decoding: $0.folded, as: UTF8.self)] } ?? texts)
+            + (matches?.texts ?? [])
+    }
+
+    func events() throws -> MatchedEvents { try events(replay, matches) }
+
+    /// The events that match only if a text may lie inside a word; nil if every text may.
+    func insideWords(beside matched: MatchedEvents, _ arguments: Arguments) throws -> InsideWords? {
+        var (widened, flags) = (replay, arguments)
+        if let term, let ends = search?.wordEnds, !ends.isEmpty {
+            let starred =
+                (ends.contains(.start) ? "*" : "") + term + (ends.contains(.end) ? "*" : "")
+            widened.conditions = replay.conditions.map {
+                ($0.name, $0.name == "search.term" ? starred : $0.value)
+            }
+            flags = flags.setting("search", to: starred)
+        } else if widenedQuery == nil {
+            return nil
         }
-        var labels: [String] = []
-        var words: [String] = []
-        for term in typed.query.expression.terms {
-            switch term {
-            case .word(let text), .text(let text):
-                words.append(String(decoding: text.folded, as: UTF8.self))
-            case .member(let member):
-                let path: [String] = member.path.map { String(decoding: $0, as: UTF8.self) }
-                labels.append(path.joined(separator: ".").lowercased() + ":")
-            default: break
+        if let widenedQuery { flags = flags.setting("query", to: widenedQuery) }
+        let all = try events(widened, widenedQuery.map { try QueryMatches($0, client) } ?? matches)
+        return InsideWords(among: all, beside: matched, selectedBy: flags)
+    }
+
+    /// Texts, names and recording times may match any revision. The other conditions say how a run went,
+    /// which only its current revision knows.
+    private func events(_ replay: ReplayQuery, _ matches: QueryMatches?) throws -> MatchedEvents {
+        var (ofAny, ofCurrent): ([String], [String]) = (["search.term", "search.attributes"], [])
+        for condition in EventCondition.all {
+            switch condition.meaning {
+            case .value(_, false), .since(true), .until(true): ofAny.append("\(condition.name)")
+            default: ofCurrent.append("\(condition.name)")
             }
         }
-        // `customer:ada` stands for the member, and for that text with its label.
-        return words.contains { word in !labels.contains { word.hasPrefix($0) } }
-    }
-
-    /// Whether the reason contains a text that is to be erased.
-    func isQuoted(in reason: String) -> Bool {
-        allTexts.contains {
-            TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))
+        func list(_ names: [String], without others: [String], purpose: String) throws
+            -> MatchedEvents?
+        {
+            guard replay.conditions.contains(where: { names.contains($0.name) }) else { return nil }
+            let matched = MatchedEvents()
+            var listing = replay
+            listing.text = ""
+            listing.conditions.removeAll { others.contains($0.name) }
+            listing.conditions.append(("purpose", purpose))
+            var run = ReplayRun(
+                client: client, query: listing, output: MatchedRows(matched),
+                patience: Patience(seconds: Patience.standardSeconds))
+            try run.carryOut()
+            return matched
         }
-    }
-
-    func printWarnings(reason: String, explains: Bool) {
-        if explains { Warnings.print("selecting events with \(understood)") }
-        for warning in idleExclusions { Warnings.print("warning: \(warning)") }
-        if isQuoted(in: reason) {
-            StandardStream.error.write(
-                "warning: --reason contains the text to be erased, and a reason stays in the log "
-                    + "for good\n")
+        let listed = try list(ofAny, without: ofCurrent, purpose: "erasure")
+        let current = try list(ofCurrent, without: ofAny, purpose: "erasure-current")
+        guard let matched = matches?.matched(within: listed) ?? listed else {
+            return current ?? MatchedEvents()
         }
-        if explains, matchesInsideWords {
-            StandardStream.error.write(
-                "note: text also matches inside longer words, as ada@ does in nada@. Read the events "
-                    + "with `daybook search` before you erase them\n")
-        }
-        if term == "" {
-            StandardStream.error.write("warning: --search is empty, and matches every event\n")
-        }
-    }
-
-    func warnOfCorrectedDates(among matched: MatchedEvents) {
-        period.warnOfCorrected(among: matched, query: matches?.query, client)
-    }
-
-    func events() throws -> MatchedEvents {
-        let matched = MatchedEvents()
-        guard let listing else { return matches?.matched(within: nil) ?? matched }
-        var replay: ReplayRun<MatchedRows> = ReplayRun(
-            client: client, query: listing, output: MatchedRows(matched),
-            patience: Patience(seconds: Patience.standardSeconds))
-        try replay.carryOut()
-
-        return matches?.matched(within: matched) ?? matched
+        if let current { matched.narrow(to: current) }
+        return matched
     }
 
     /// Searches the cluster's own records. Only `--search` and `--query` with a reason erase them.
     func quotes(erasingFor reason: String?, retries: Bool) throws -> ErasedQuotes {
         var quotes = ErasedQuotes()
-        let isSearch: Bool = !(term ?? "").isEmpty
+        let isSearch: Bool = term != nil
         // Beside --search a query only narrows, as a filter does.
         let query: String? = matches.flatMap { isSearch || $0.texts.isEmpty ? nil : $0.query }
         // As with --search, the values of filters are not searched for if there is a text.

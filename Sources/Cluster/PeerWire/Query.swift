@@ -157,9 +157,9 @@ extension EventFilter {
         self.state = state
         let newestBefore = try cursor.integer(bytes, as: UInt64.self)
         self.newestBefore = newestBefore == .max ? nil : Sequence(newestBefore)
-        let attributes = TextCondition.Attributes(rawValue: try cursor.integer(bytes))
+        let searchCode: UInt8 = try cursor.integer(bytes)
         let term = bytes.copy(try cursor.counted(bytes))
-        search = term.isEmpty ? nil : TextCondition(folded: term, in: attributes)
+        search = term.isEmpty ? nil : TextCondition(folded: term, code: searchCode)
         if stateCode & Self.queryBit != 0 { query = try QueryExpression(&cursor, bytes) }
     }
 
@@ -173,7 +173,7 @@ extension EventFilter {
         payload.append(littleEndian: (untilTime ?? .absent).microseconds)
         payload.append(state.rawValue | (query == nil ? 0 : Self.queryBit))
         payload.append(littleEndian: newestBefore?.value ?? .max)
-        payload.append(search?.attributes.rawValue ?? 0)
+        payload.append(search?.code ?? 0)
         payload.append(counted: search?.folded ?? [])
         query?.append(to: &payload)
     }

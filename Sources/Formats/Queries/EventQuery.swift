@@ -12,11 +12,14 @@ package struct EventQuery: Equatable, Sendable {
     /// The times that depend on the zone, in the order of the text.
     package let localTimes: [LocalTime]
 
-    /// Without `now`, a relative time is an error.
-    package init(parsing text: String, now: Timestamp?, times: TimeReading) throws(QueryError) {
+    /// Without `now`, a relative time is an error. The texts of an erasure match whole words.
+    package init(
+        parsing text: String, now: Timestamp?, times: TimeReading, isErasure: Bool = false
+    ) throws(QueryError) {
         var scanner = try QueryScanner(text)
         scanner.skipSpace()
-        var parser = QueryParser(scanner, ranges: RangeParser(now: now, times: times))
+        var parser = QueryParser(
+            scanner, ranges: RangeParser(now: now, times: times), isErasure: isErasure)
         expression = scanner.isAtEnd ? .all([]) : try parser.query()
         hasRelativeTime = parser.ranges.hasRelativeTime
         (ambiguity, localTimes) = (parser.ranges.ambiguity, parser.ranges.localTimes)

@@ -236,7 +236,7 @@ struct QueryHabits {
         let start = scanner.offset
         if let phrase = scanner.otherQuoted() {
             replace(from: start, by: EventQuery.quote(phrase))
-        } else if scanner.peek() == "\"" {
+        } else if scanner.takeStarBeforePhrase() || scanner.peek() == "\"" {
             readPhrase()
         } else {
             scanner.offset += scanner.peek() == "|" || scanner.peek() == "&" ? 1 : 0

@@ -14,8 +14,12 @@ struct QueryParser {
     private(set) var ranges: RangeParser
     private var termCount: Int = 0
     private var nesting: Int = 0
+    private let isErasure: Bool
+    /// Whether the term being read is under an odd number of negations.
+    private var isExcluding: Bool = false
 
-    init(_ scanner: QueryScanner, ranges: RangeParser) {
+    init(_ scanner: QueryScanner, ranges: RangeParser, isErasure: Bool = false) {
+        self.isErasure = isErasure
         self.scanner = scanner
         self.ranges = ranges
     }
@@ -61,6 +65,8 @@ struct QueryParser {
                 at: scanner.offset, "a term is missing before \(keyword)",
                 suggestion: EventQuery.quote(keyword))
         }
+        isExcluding = isExcluding != isNegated
+        defer { isExcluding = isExcluding != isNegated }
         let operand: QueryExpression = try self.operand(field)
         guard isNegated else { return operand }
         if case .not(let inner) = operand { return inner }
@@ -160,7 +166,7 @@ struct QueryParser {
             return .term(.pattern(attribute, try scanner.value().pattern))
         case .notes:
             let value: QueryScanner.Value = try scanner.value()
-            return .term(.text(try Self.condition(value.parts, in: .notes, at: start)))
+            return .term(.text(try condition(value.parts, in: .notes, at: start)))
         case .member(let path):
             let comparison: QueryComparison? = scanner.comparison()
             let value: QueryScanner.Value = try scanner.value()
@@ -195,14 +201,18 @@ struct QueryParser {
 
     private mutating func text() throws(QueryError) -> QueryExpression {
         let start: Int = scanner.offset
+        // Stored queries read `*"` as the start of a word, so only an erasure has a star before a phrase.
+        var parts: [String] = isErasure && scanner.takeStarBeforePhrase() ? [""] : []
         guard let phrase = try scanner.quoted() else {
             let pieces: [String] = scanner.word().unicodeScalars
                 .split(separator: "*", omittingEmptySubsequences: false).map { String($0) }
-            return .term(.word(try Self.condition(pieces, in: Self.wordAttributes, at: start)))
+            return .term(.word(try condition(pieces, in: Self.wordAttributes, at: start)))
         }
         if let member = try pastedMember(named: phrase) { return member }
-        while scanner.take("*") {}
-        return .term(.word(try Self.condition([phrase], in: Self.wordAttributes, at: start)))
+        parts.append(phrase)
+        while scanner.take("*") { parts.append("") }
+        guard !phrase.isEmpty else { throw QueryError(at: start, "the phrase is empty") }
+        return .term(.word(try condition(parts, in: Self.wordAttributes, at: start)))
     }
 
     /// The rest of `"name": value`, which JSON writers space in three ways.
@@ -215,19 +225,28 @@ struct QueryParser {
             colons.map { colon in
                 .term(
                     .word(
-                        TextCondition(term: "\"\(name)\"\(colon)\(value)", in: Self.wordAttributes))
-                )
+                        TextCondition(
+                            term: "\"\(name)\"\(colon)\(value)", in: Self.wordAttributes,
+                            wordEnds: wordEnds)))
             })
     }
 
-    /// Text is found anywhere, so stars at its ends are dropped, unless it has nothing else.
-    private static func condition(
+    /// An erasure selects by whole words. What it excludes is found anywhere, which spares more.
+    private var wordEnds: WordEnds { isErasure && !isExcluding ? .both : [] }
+
+    /// Stars at the ends of a text let it end inside a word. They are dropped, unless it has nothing else.
+    private func condition(
         _ parts: [String], in attributes: TextCondition.Attributes, at start: Int
     ) throws(QueryError) -> TextCondition {
         let first: Int = parts.firstIndex { !$0.isEmpty } ?? 0
         let last: Int = parts.lastIndex { !$0.isEmpty } ?? parts.count - 1
         let text: String = parts[first...last].joined(separator: "*")
-        guard !text.isEmpty else { throw QueryError(at: start, "the phrase is empty") }
-        return TextCondition(term: text, in: attributes)
+        guard isErasure ? !text.allSatisfy(\.isWhitespace) : !text.isEmpty else {
+            throw QueryError(at: start, "the phrase is empty")
+        }
+        var ends = wordEnds
+        if first > 0 { ends.remove(.start) }
+        if last < parts.count - 1 { ends.remove(.end) }
+        return TextCondition(term: text, in: attributes, wordEnds: ends)
     }
 }

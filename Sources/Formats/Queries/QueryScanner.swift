@@ -147,6 +147,8 @@ struct QueryScanner {
         return next
     }
 
+    mutating func takeStarBeforePhrase() -> Bool { peek(1) == "\"" && take("*") }
+
     /// The text between quotes, in which a quote is doubled. nil if no quote is next.
     mutating func quoted() throws(QueryError) -> String? {
         let start: Int = offset

@@ -3,12 +3,16 @@ package import Times
 
 extension QueryExpression {
     /// The query as it was understood: with every operator, and with absolute times in the reader's zone.
-    package func text(_ times: TimeReading) -> String {
+    /// Each word or phrase gets a star at the ends that `wordEnds` lacks.
+    package func text(
+        _ times: TimeReading, wordEnds: (TextCondition) -> WordEnds = { _ in .both }
+    ) -> String {
         func nested(_ operand: QueryExpression) -> String {
+            let text = operand.text(times, wordEnds: wordEnds)
             switch operand {
             case .all(let operands), .any(let operands):
-                operands.count > 1 ? "(\(operand.text(times)))" : operand.text(times)
-            case .not, .term: operand.text(times)
+                return operands.count > 1 ? "(\(text))" : text
+            case .not, .term: return text
             }
         }
         switch self {
@@ -17,16 +21,20 @@ extension QueryExpression {
         case .any(let operands):
             return operands.isEmpty ? "NOT id:*" : operands.map(nested).joined(separator: " OR ")
         case .not(let operand): return "NOT " + nested(operand)
-        case .term(let term): return term.text(times)
+        case .term(let term): return term.text(times, term.textCondition.map(wordEnds) ?? .both)
         }
     }
 }
 
 extension QueryTerm {
-    fileprivate func text(_ times: TimeReading) -> String {
+    fileprivate func text(_ times: TimeReading, _ ends: WordEnds) -> String {
+        func phrase(_ text: TextCondition) -> String {
+            (ends.contains(.start) ? "" : "*") + EventQuery.quote(Self.string(text.folded))
+                + (ends.contains(.end) ? "" : "*")
+        }
         switch self {
-        case .word(let text): return EventQuery.quote(Self.string(text.folded))
-        case .text(let text): return "notes:" + EventQuery.quote(Self.string(text.folded))
+        case .word(let text): return phrase(text)
+        case .text(let text): return "notes:" + phrase(text)
         case .exact(let attribute, let value): return Self.text(attribute, [value])
         case .pattern(let attribute, let pattern): return Self.text(attribute, pattern.parts)
         case .member(let member):

@@ -27,11 +27,13 @@ package struct TypedQuery: Equatable, Sendable {
     private let now: Timestamp?
 
     /// Without `now`, a relative time is an error.
-    package init(_ typed: String, now: Timestamp?, times: TimeReading) throws(QueryError) {
+    package init(
+        _ typed: String, now: Timestamp?, times: TimeReading, isErasure: Bool = false
+    ) throws(QueryError) {
         let habits = QueryHabits(try QueryScanner(typed), isResultEmpty: false)
         let (translated, doubt) = (habits.translation, habits.firstDoubt)
         let meant = Result { () throws(QueryError) in
-            try EventQuery(parsing: translated, now: now, times: times)
+            try EventQuery(parsing: translated, now: now, times: times, isErasure: isErasure)
         }
         (self.now, reliesOnPrecedence) = (now, habits.reliesOnPrecedence)
         if case .success(let query) = meant, doubt == nil {
@@ -41,7 +43,7 @@ package struct TypedQuery: Equatable, Sendable {
         }
         let failure: QueryError? = if case .failure(let error) = meant { error } else { nil }
         do throws(QueryError) {
-            query = try EventQuery(parsing: typed, now: now, times: times)
+            query = try EventQuery(parsing: typed, now: now, times: times, isErasure: isErasure)
         } catch { throw habits.error(failure) ?? error }
         (text, isTranslated) = (typed, false)
         hint = Hint(

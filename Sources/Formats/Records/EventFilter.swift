@@ -61,6 +61,8 @@ package struct EventFilter: Equatable, Sendable {
 
     /// The oldest peer protocol version that can encode this filter.
     package var spoken: PeerVersion {
+        let texts = [search] + (query?.terms ?? []).map(\.textCondition)
+        if texts.contains(where: { $0?.wordEnds.isEmpty == false }) { return .v11 }
         if wantsRemovals || writtenBy != nil { return .v8 }
         if let query { return query.terms.contains(.alertsSuppressed) ? .v7 : .v6 }
         let isPlain =

@@ -49,7 +49,8 @@ class History:
             name, draw = f"run-{self.rng.randrange(14)}", self.rng.random()
             is_stored = self.server.ask("GET", f"/v1/events/{name}").status == 200
             if draw < 0.1 and is_stored and name not in self.held | self.erased:
-                self.server.run("erase", name, "--reason", "request", *["--wait"] * (draw < 0.03))
+                is_unfinished = draw < 0.03 and any(self.server.data().glob("set-aside-*"))
+                self.server.run("erase", name, "--reason", "request", *["--wait"] * (draw < 0.03), code=3 * is_unfinished)
                 self.erased.add(name)
             elif draw < 0.2 and name not in self.erased:
                 self.server.run("hold", "add", name, "--reason", "case")

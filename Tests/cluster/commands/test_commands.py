@@ -117,7 +117,6 @@ class TestErasureBySearch:
         for flag, value in (("--attribute", "notes"), ("--at-most", "0")):
             assert flag in cluster.run("erase", NAMES[0], flag, value, "--reason", "r", code=2).stderr
         assert len(remaining(cluster)) == 250
-        assert "matches every event" in cluster.run("erase", "--search", "", "--dry-run").stderr
 
     def test_all_are_erased_but_one_under_a_legal_hold_which_is_named(self, cluster):
         cluster.run("hold", "add", NAMES[7], "--reason", "r")

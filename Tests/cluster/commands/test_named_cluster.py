@@ -159,7 +159,7 @@ class TestNotices:
             "status",
             "settings",
             "hold list",
-            "erase --search drill --dry-run --json",
+            "erase --search drill* --dry-run --json",
         ):
             assert user.run(*command.split(), DAYBOOK_AS="prod").stderr == "", command
         assert user.run("compact", "--dry-run", DAYBOOK_AS="prod").stderr == (

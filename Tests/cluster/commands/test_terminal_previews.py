@@ -25,15 +25,17 @@ def filled(box):
 class TestTerminal:
     def test_a_preview_shows_the_matching_text(self, box):
         done = run_on_terminal(box, "erase", "-q", "ann@example.com", "--dry-run")
-        done.expect(0, "matches: mail to joann@example.com").expect(0, "Payroll").expect(0, "inside longer words")
+        done.expect(0, "Payroll").expect(0, "1 other event has the text only inside a word")
+        done = run_on_terminal(box, "erase", "--search", "*ann@example.com", "--dry-run")
+        done.expect(0, "matches: mail to joann@example.com")
         for query in ("customer:ann@example.com", "notes.customer:ann@example.com"):
             done = run_on_terminal(box, "erase", "-q", query, "--dry-run").expect(0, "1 event would be")
-            assert "inside longer words" not in done.output
+            assert "inside a word" not in done.output
 
     def test_a_preview_does_not_count_held_events(self, box):
         box.run("hold", "add", "ann", "--reason", "audit").expect(0)
         box.run("hold", "add", "--case", "7", "--script", "Payroll", "--reason", "audit").expect(0)
-        words = ("erase", "-q", "ann@example.com", "--dry-run")
+        words = ("erase", "-q", "*ann@example.com", "--dry-run")
         done = run_on_terminal(box, *words).expect(0, "\n1 event would be erased")
         done.expect(0, "2 events stay").expect(0, "--at-most 3")
         assert done.output.count("would not be erased") == 2

@@ -172,6 +172,8 @@ def test_a_query_previews_what_the_command_does_and_erases_no_later_event_or_rec
         expect(page.locator("#preview")).to_contain_text("1 activity record.")
         confirm(page, 521, reason="for Erika@example.com")
         expect(page.get_by_role("alert")).to_contain_text("would be kept forever")
+        confirm(page, 521, reason="for Erika@example.com")
+        expect(page.get_by_role("alert")).to_contain_text("would be kept forever")
         visit.look(page, "erase-query")
         post(visit, "later", notes=["to erika@example.com"], host_name="fm1")
         confirm(page, 521)
@@ -208,18 +210,24 @@ def test_an_erasure_that_is_refused_an_event_says_that_it_left_old_alert_setting
     visit.server.call("DELETE", "/v1/holds/olga-2")
 
 
-def test_the_preview_of_a_query_shows_the_words_that_matched_also_longer_ones(visit):
+def test_a_query_matches_whole_words_and_its_preview_offers_the_longer_ones(visit):
     post(visit, "anna-1", "anna-2", notes=["customer Anna Berger."])
     post(visit, "hanna", notes=[{"customer": "Hanna Bergers"}])
     with visit.page(visit.server.admin_token, "#/retention") as page:
         preview(page, query='"anna berger"')
+        expect(page.locator("#preview")).to_contain_text("2 events would be erased")
+        expect(page.locator("#inside-words")).to_contain_text("1 other event with the text only inside a word")
+        visit.look(page, "erase-whole-words")
+        widened = page.locator("#inside-words code").inner_text()
+        press(page, "Cancel")
+        preview(page, query=widened)
         expect(page.locator("#matched li")).to_have_text(
             [
                 "Hanna Bergers in 1 event, such as hanna (inside a longer word)",
                 "Anna Berger in 2 events, such as anna-1",
             ]
         )
-        expect(page.get_by_role("dialog")).to_contain_text("also finds parts of words")
+        expect(page.locator("#inside-words")).to_have_count(0)
         visit.look(page, "erase-inside")
 
 

@@ -187,9 +187,9 @@ class TestOwnRecords:
             assert report["remaining"], f"what keeps {text} is named"
         assert records(cluster)[: len(before)] == before
 
-    def test_a_reason_that_has_the_text_gets_a_warning(self, cluster):
+    def test_a_reason_that_has_the_text_is_refused_also_in_a_dry_run(self, cluster):
         words = ["erase", "--search", "nobody", "--dry-run", "--reason", "Nobody asked"]
-        said = cluster.run(*words).stderr
+        said = cluster.run(*words, code=1).stderr
         assert "--reason contains the text" in said, said
 
     def test_records_about_a_held_event_stay(self, cluster):

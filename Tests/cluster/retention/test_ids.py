@@ -38,7 +38,6 @@ def test_an_erasure_by_search_takes_both_spellings_of_an_id(server):
     post(server, COMPOSED, DECOMPOSED, notes=["ada@example.com"])
     preview = server.run("erase", "--search", "ada@example.com", "--dry-run", "--json").json
     assert preview["unique_ids"] == [COMPOSED, DECOMPOSED]
-    assert "inside longer words" in server.run("erase", "--query", "ada@example.com", "--dry-run").stderr
     server.run("erase", "--search", "ada@example.com", "--at-most", "2", "--reason", "asked", "--wait")
     assert visible(server) == []
 

@@ -1,6 +1,5 @@
 """Imported history: holds by start time, its period of recording, and the previews of its removal."""
 
-import shlex
 
 import pytest
 from support.expiry import event_ids, expiring, record
@@ -64,19 +63,16 @@ class TestImportedMonth:
         found = cluster.run(*words, "--json").json
         assert (found["unique_ids"], found["held"], found["holds_checked"]) == (["first", "april"], ["first"], True)
 
-    def test_a_preview_names_events_whose_date_was_corrected_and_its_advice_keeps_them(self, cluster):
-        for period, query, corrected in (
-            (MARCH, (), "moved-out"),
-            (("--before", "2020-04"), ("-q", "id:moved* OR id:first"), "moved-out"),
-            (("--filter", "since:2020-05-01"), (), "moved-in"),
-            ((), ("-q", "started:2020-05"), "moved-in"),
+    def test_a_period_selects_events_by_their_corrected_date_as_a_search_does(self, cluster):
+        for selection in (
+            MARCH,
+            ("--before", "2020-04", "-q", "id:moved* OR id:first"),
+            ("--filter", "since:2020-05-01"),
+            ("-q", "started:2020-05"),
         ):
-            said = cluster.run("erase", *period, *query, "--dry-run").stderr
-            advice = shlex.split(said.split(f"changed later: {corrected}. To keep such events, use ")[1])
-            done = cluster.run("erase", *period, *advice, "--dry-run")
-            found = cluster.run("search", *period, *query, "--limit", "0", "--json").rows
-            assert set(done.stdout.splitlines()[:-1]) == {row["unique_id"] for row in found}
-            assert "changed later" not in done.stderr
+            listed = cluster.run("erase", *selection, "--dry-run", "--json").json["unique_ids"]
+            found = cluster.run("search", *selection, "--limit", "0", "--json").rows
+            assert set(listed) == {row["unique_id"] for row in found}
 
     def test_a_query_of_nearly_everything_is_called_out(self, cluster):
         def warnings(query, *flags):

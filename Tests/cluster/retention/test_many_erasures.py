@@ -151,7 +151,7 @@ class TestOperands:
     def test_a_dry_run_keeps_invisible_characters_in_a_pipe(self, cluster):
         hidden = ["cust\u200b17", "cust\u00ad18"]
         post(cluster, hidden)
-        assert erase(cluster, "--search", "cust", "--dry-run").stdout.splitlines()[:2] == hidden
+        assert erase(cluster, "--search", "cust*", "--dry-run").stdout.splitlines()[:2] == hidden
 
     def test_the_largest_batch_is_taken(self, cluster):
         ids = [f"{number:x>255}" for number in range(1_000)]

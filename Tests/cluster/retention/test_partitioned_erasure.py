@@ -66,21 +66,21 @@ def waiting(cluster):
 
 
 class TestErasureThatANodeMisses:
-    def test_erase_wait_names_the_silent_node_and_succeeds(self, cluster):
-        told = cluster.run(*ERASE).stdout
+    def test_erase_wait_names_the_silent_node_and_exits_with_3(self, cluster):
+        told = cluster.run(*ERASE, code=3).stdout
         assert [node for node in (1, 2, 3) if holds_text(cluster.data(node), SECRET)] == [1]
         assert "node 1 does not answer and may still have the bytes" in told, told
 
     def test_its_json_and_the_file_beside_its_receipt_name_the_node(self, cluster):
         receipt = os.path.join(cluster.directory, "receipt.tar")
-        names_node_one(cluster.run(*ERASE, "--json", "--receipt", receipt).json)
+        names_node_one(cluster.run(*ERASE, "--json", "--receipt", receipt, code=3).json)
         names_node_one(json.loads(Path(receipt + ".nodes.json").read_text(encoding="utf-8")))
 
     def test_an_erasure_by_search_of_a_hidden_event_names_the_node(self, cluster):
         search = ("erase", "--search", SECRET, "--at-most", "1", "--reason", "request", "--wait")
-        told = cluster.run(*search).stdout
+        told = cluster.run(*search, code=3).stdout
         assert "erased 0" in told and "node 1 does not answer" in told, told
-        names_node_one(cluster.run(*search, "--json").json)
+        names_node_one(cluster.run(*search, "--json", code=3).json)
 
     def test_compact_wait_names_the_node(self, cluster):
         names_node_one(cluster.run("compact", "--wait", "--json").json)

@@ -117,7 +117,7 @@ class TestEditsWithRightChecksums:
         for node in (2, 3):
             cluster.run("transfer", str(node))
             assert cluster.replay("resource=all")[: len(rows)] == rows
-        cluster.run("erase", "old", "--reason", "test", "--wait")
+        cluster.run("erase", "old", "--reason", "test", "--wait", code=3)
         cluster.stop_all()
         for node in (2, 3):
             assert not holds_in_use(cluster, node, old.salt[5:])

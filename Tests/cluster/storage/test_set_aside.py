@@ -151,11 +151,11 @@ def test_an_erasure_names_the_store_until_it_is_deleted(cluster, scratch):
     cluster.restart(1)
     [store] = cluster.data(1).glob("set-aside*")
     erase = ("erase", "common-1", "--reason", "test", "--wait", "--json")
-    done = cluster.run(*erase).json
+    done = cluster.run(*erase, code=3).json
     assert (done["checked_nodes"], done["unchecked_nodes"], done["set_aside"]) == ([2, 3], [1], [str(store)])
     assert holding(store, b"common-1")
     subprocess.run(shlex.split(re.findall("`(.*?)`", until_found(cluster, "erasure-unfinished")["meaning"])[-1]), check=True)
-    until(lambda: cluster.run(*erase).json["unchecked_nodes"] == [], TIMEOUT, "the erasure is finished", 0.3)
+    until(lambda: cluster.run(*erase, code=None).returncode == 0, TIMEOUT, "the erasure is finished", 0.3)
     assert holding(cluster.data(1), b"common-1") == []
     assert not {"log-set-aside", "erasure-unfinished"} & set(findings(cluster))
 
@@ -169,7 +169,7 @@ def test_a_store_beside_the_node_is_a_warning_until_something_is_erased(cluster)
     until(lambda: str(store) in cluster.run("doctor").output, TIMEOUT, "doctor warns and passes", 0.3)
     notice = f"not finished: the set-aside store {store}"
     assert notice in cluster.run("erase", "event-0", "--reason", "test").stderr
-    assert notice in cluster.run("erase", "event-1", "--reason", "test", "--wait").stdout
+    assert notice in cluster.run("erase", "event-1", "--reason", "test", "--wait", code=3).stdout
     assert str(store) in until_found(cluster, "erasure-unfinished")["problem"]
     assert str(store) in cluster.run("status").stdout
     # Erasures from before a restore do not count.

@@ -114,7 +114,9 @@ class Story:
     def erase(self) -> None:
         if served := sorted(self.served()):
             name = self.rng.choice(served)
-            self.server.run("erase", name, "--reason", "request", *["--wait"] * (self.rng.random() < 0.3))
+            waits = self.rng.random() < 0.3
+            is_unfinished = waits and any(self.server.data().glob("set-aside-*"))
+            self.server.run("erase", name, "--reason", "request", *["--wait"] * waits, code=3 * is_unfinished)
             self.model.erased.add(name)
             self.model.undone.discard(name)
             self.model.current.pop(name, None)

@@ -59,10 +59,10 @@ extension QueryTerm {
     fileprivate func append(to output: inout [UInt8]) {
         switch self {
         case .word(let text):
-            output += [NodeTag.word.rawValue, text.attributes.rawValue]
+            output += [NodeTag.word.rawValue, text.code]
             output.append(counted: text.folded)
         case .text(let text):
-            output += [NodeTag.text.rawValue, text.attributes.rawValue]
+            output += [NodeTag.text.rawValue, text.code]
             output.append(counted: text.folded)
         case .exact(let attribute, let value):
             output += [NodeTag.exact.rawValue, attribute.rawValue]
@@ -192,10 +192,10 @@ private struct QueryDecoder {
     }
 
     private mutating func text(_ bytes: Span<UInt8>) throws(ByteDefect) -> TextCondition {
-        let attributes: TextCondition.Attributes = try code(bytes)
+        let code: UInt8 = try cursor.integer(bytes)
         let text: [UInt8] = try value(bytes)
-        guard !text.isEmpty, attributes.isSubset(of: .all) else { throw defect }
-        return TextCondition(folded: text, in: attributes)
+        guard !text.isEmpty else { throw defect }
+        return TextCondition(folded: text, code: code)
     }
 
     private mutating func pattern(_ bytes: Span<UInt8>) throws(ByteDefect) -> TextPattern {

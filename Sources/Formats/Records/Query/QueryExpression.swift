@@ -81,6 +81,14 @@ package enum QueryTerm: Equatable, Sendable {
     /// This token wrote the revision. Only for nodes of `PeerVersion.v8`.
     case writtenBy(TokenID)
 
+    /// The condition of a word or phrase.
+    package var textCondition: TextCondition? {
+        switch self {
+        case .word(let text), .text(let text): text
+        default: nil
+        }
+    }
+
     var scansNotes: Bool {
         switch self {
         case .word(let text), .text(let text): text.attributes.contains(.notes)

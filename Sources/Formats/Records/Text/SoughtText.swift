@@ -12,12 +12,14 @@ struct SoughtText: Equatable, Sendable {
     private let first: UInt64
     private let caseBits: UInt64
     private let hasBackslash: Bool
+    let wordEnds: WordEnds
 
     private static let ones: UInt64 = 0x0101_0101_0101_0101
 
     /// `text` must not be empty.
-    init(_ text: [UInt8]) {
+    init(_ text: [UInt8], wordEnds: WordEnds = []) {
         precondition(!text.isEmpty, "a search for nothing")
+        self.wordEnds = wordEnds
         characters = TextFolding.characters(of: text)
         borders = Self.borders(of: characters)
         let first = characters[0] < 0x80 ? UInt64(characters[0]) : 0xFF
@@ -44,8 +46,27 @@ struct SoughtText: Equatable, Sendable {
             && TextFolding.characters(of: bytes.copy(range)).count == characters.count
     }
 
+    @inline(__always)
+    private func isFound(in range: Range<Int>, of bytes: Span<UInt8>, hasEscapes: Bool) -> Bool {
+        occurs(in: range, of: bytes, hasEscapes: hasEscapes)
+            && (wordEnds.isEmpty
+                || occursAsWord(
+                    in: TextFolding.characters(of: bytes.copy(range), hasEscapes: hasEscapes)))
+    }
+
+    private func occursAsWord(in text: [UInt32]) -> Bool {
+        var matched = 0
+        for (place, character) in text.enumerated() {
+            step(character, &matched)
+            guard matched == characters.count else { continue }
+            if wordEnds.hold(at: (place + 1 - matched)..<(place + 1), of: text) { return true }
+            matched = borders[matched - 1]
+        }
+        return false
+    }
+
     /// Takes as many steps as the text is long, whatever it is (Knuth, Morris and Pratt 1977).
-    private func isFound(
+    private func occurs(
         in range: Range<Int>, of bytes: Span<UInt8>, hasEscapes: Bool
     ) -> Bool {
         let end = range.upperBound

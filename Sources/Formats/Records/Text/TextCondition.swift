@@ -24,14 +24,43 @@ package struct TextCondition: Equatable, Sendable {
     package let attributes: Attributes
     private let text: SoughtText
 
-    package init(term: String, in attributes: Attributes) {
-        self.init(folded: term.utf8.map(TextFolding.lowercase), in: attributes)
+    package var wordEnds: WordEnds { text.wordEnds }
+    /// The attributes and word ends, as frames have them.
+    package var code: UInt8 { attributes.rawValue | wordEnds.rawValue }
+
+    package init(term: String, in attributes: Attributes, wordEnds: WordEnds = []) {
+        self.init(folded: term.utf8.map(TextFolding.lowercase), in: attributes, wordEnds: wordEnds)
     }
 
-    package init(folded: [UInt8], in attributes: Attributes) {
+    package init(folded: [UInt8], in attributes: Attributes, wordEnds: WordEnds = []) {
         self.folded = folded
         self.attributes = attributes
-        text = SoughtText(folded)
+        text = SoughtText(folded, wordEnds: wordEnds)
+    }
+
+    package init(folded: [UInt8], code: UInt8) {
+        self.init(
+            folded: folded, in: Attributes(rawValue: code).intersection(.all),
+            wordEnds: WordEnds(rawValue: code).intersection(.both))
+    }
+
+    /// The search term of an erasure. It matches whole words, except at an end with a `*`. nil if it is
+    /// blank.
+    package init?(erasing term: String, in attributes: Attributes = .all) {
+        var (text, ends) = (term.unicodeScalars[...], WordEnds.both)
+        if text.first == "*" { (text, ends) = (text.dropFirst(), .end) }
+        if text.last == "*" { (text, ends) = (text.dropLast(), ends.subtracting(.end)) }
+        guard !text.allSatisfy(\.properties.isWhitespace) else { return nil }
+        self.init(term: String(text), in: attributes, wordEnds: ends)
+    }
+
+    /// Whether the reason of an erasure would keep one of the texts that it erases. A text of one or two
+    /// bytes counts only as a whole word.
+    package static func isAny(of texts: [String], inReason reason: String) -> Bool {
+        texts.contains { text in
+            TextCondition(term: text, in: .all, wordEnds: text.utf8.count > 2 ? [] : .both)
+                .isFound(in: Array(reason.utf8))
+        }
     }
 
     func accepts(_ record: RecordView, in bytes: Span<UInt8>) -> Bool {

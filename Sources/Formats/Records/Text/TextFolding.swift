@@ -71,15 +71,15 @@ enum TextFolding {
     }
 
     /// All characters of a text.
-    static func characters(of text: [UInt8]) -> [UInt32] {
+    static func characters(of text: [UInt8], hasEscapes: Bool = false) -> [UInt32] {
         var characters: [UInt32] = []
         var offset = 0
         while offset < text.count {
-            if isPlain(text[offset], hasEscapes: false) {
+            if isPlain(text[offset], hasEscapes: hasEscapes) {
                 characters.append(UInt32(lowercase(text[offset])))
                 offset += 1
             } else {
-                _ = read(text.span, from: &offset, end: text.count, hasEscapes: false) {
+                _ = read(text.span, from: &offset, end: text.count, hasEscapes: hasEscapes) {
                     characters.append($0)
                     return true
                 }

@@ -1,4 +1,4 @@
-// Shows the words in which an erasure's query matched, because "Anna Berger" also finds "Hanna Bergers".
+// Shows the words in which an erasure's query matched, because *berg* also finds "Lindberg".
 // Revisions are read by their sequence, so that neither the query nor an id gets into the log.
 
 import { list } from "./api.js";

@@ -1,7 +1,7 @@
 // Finds what an erasure would remove, with requests that put neither the query nor the ids into the log.
 // A listing that is broken off or malformed fails the whole search.
 
-import { list, send } from "./api.js";
+import { ask, list, send } from "./api.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -57,10 +57,25 @@ export async function findByIDs(ids, progress, signal) {
  */
 export async function findByQuery(query, signal) {
   if (!query.trim()) throw new Error("An empty search would match every event.");
-  const response = await send("/v1/erasures/preview", { body: { q: query }, signal });
-  const [head, ...rows] = (await response.text()).split("\n").filter(Boolean).map((line) => JSON.parse(line));
+  const [head, ...rows] = await previewLines(query, signal);
   if (rows.length > LIMITS.matched) throw new Error(`The search matches more than ${LIMITS.matched.toLocaleString("en")} events. Use daybook erase --query.`);
   for (const row of rows) requireEvent(row, row.sequences?.[0]);
   return { events: new Map(rows.map((row) => [row.unique_id, new Set(row.sequences)])), caution: head.caution ?? "", texts: head.texts, understood: head.understood ?? query, warnings: head.warnings ?? [],
     hasCompacted: head.may_lack?.includes("compacted") ?? false };
+}
+
+/**
+ * The other events, which have the query's text only inside a word, and the query that finds them too.
+ * @param {string} query @param {Events} matched @param {AbortSignal} signal
+ */
+export async function findInsideWords(query, matched, signal) {
+  const { understood, widened } = await ask("/v1/erasures/plan", { body: { q: query }, signal });
+  const ids = widened === understood ? [] : (await previewLines(widened, signal)).slice(1).map((row) => row.unique_id);
+  return { count: ids.filter((id) => !matched.has(id)).length, widened };
+}
+
+/** @param {string} query @param {AbortSignal} signal @returns {Promise<Row[]>} */
+async function previewLines(query, signal) {
+  const response = await send("/v1/erasures/preview", { body: { q: query }, signal });
+  return (await response.text()).split("\n").filter(Boolean).map((line) => JSON.parse(line));
 }

@@ -5,7 +5,7 @@ import { readAuthority } from "./directory.js";
 import { make, offer, plural, say } from "./dom.js";
 import { matchedWords } from "./erasure-matches.js";
 import { recordsText, remainingTexts, searchRecords } from "./erasure-records.js";
-import { LIMITS, findByIDs, findByQuery, parseIDs } from "./erasure-search.js";
+import { LIMITS, findByIDs, findByQuery, findInsideWords, parseIDs } from "./erasure-search.js";
 import { errorText, field, isUncertain, notes, radios, reasonField, showFields } from "./forms.js";
 import { findHeld } from "./holds.js";
 import { previewDialog } from "./preview.js";
@@ -40,7 +40,6 @@ const BATCH_IDS = 500;
 const SHOWN_LINES = 100;
 
 const NOT_SEARCHED = "Revisions that a compaction has removed could not be searched. An event that matched only in such a revision stays: erase it by its ID, or by a text that it still has.";
-const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
 const OLD_ALERTS_STAY = "Daybook did not erase the text from its old copies of your alert settings.";
 const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems.";
 const UNKNOWN_BACKUPS = "Your backups still contain the erased events. To get rid of them there, make a new backup and delete the old ones.";
@@ -49,7 +48,7 @@ const UNKNOWN_BACKUPS = "Your backups still contain the erased events. To get ri
 export function erase(linked, signal) {
   const ids = make("label", null, `Event IDs, one on each line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
   const query = make("div", null, field("query", "Search for", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
-    notes([INSIDE_WORDS, "Earlier revisions of events are searched too, so this can find more than the Events page.",
+    notes(["The search finds whole words. With stars, `*berg*` also finds Berger and Lindberg.", "Earlier revisions of events are searched too, so this can find more than the Events page.",
       "To also find a name that is only part of an event ID, write your search like this: `berg OR id:*berg*`",
       "Other spellings of a name are not found, so search for each of them."], "soft"));
   const mode = radios("mode", "Which events", [{ value: "ids", title: "By event ID", hint: "Enter the IDs of the events to erase." },
@@ -68,7 +67,7 @@ async function preview(given, report, signal) {
   const { events, caution, texts, understood, warnings, hasCompacted } = given.has("query") ? await findByQuery(query, signal)
     : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "ID")}…`), signal), caution: "", texts: [], understood: "", warnings: [], hasCompacted: false };
   if (warnings.length) throw new Error(`${warnings[0]}.`);
-  const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
+  const [quotes, inside, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null, texts.length ? findInsideWords(query, events, signal) : null,
     findHeld([...events.keys()], signal), ask("/v1/cluster", { signal }), readAuthority(signal)]);
   const heldIDs = new Set(holds.held.map((row) => row.unique_id));
   /** @type {Plan} */
@@ -81,7 +80,8 @@ async function preview(given, report, signal) {
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
       ".", plan.ids.length > 0 && " An event is erased with its whole history, including other people's changes.", records && ` This would also erase ${records}.`),
     caution && make("p", { id: "caution", class: "bad" }, `Careful: ${caution}.`),
-    query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(understood, plan.ids, events, signal)],
+    inside && inside.count > 0 && make("p", { id: "inside-words", class: "warn" }, `${plural(inside.count, "other event")} with the text only inside a word would stay. To erase those too, search for `, make("code", null, inside.widened)),
+    query && plan.ids.length > 0 && await matchedWords(understood, plan.ids, events, signal),
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Records of searches and exports that quote the text, and would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by}`) ?? []),
     notes([hasCompacted && NOT_SEARCHED, ...previewWarnings(plan, cluster, authority, holds.isComplete), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
@@ -131,18 +131,15 @@ const idList = (title, ids, exist) => lineList(title, ids, (id) => (exist ? make
 /** @param {Plan} plan @param {string[]} texts that the query quotes @returns {import("./preview.js").Action} */
 function confirmation(plan, texts) {
   const count = plan.ids.length;
-  let warnedReason = "";
   return {
     label: count ? `Erase ${plural(count, "event")}` : "Erase the records",
     fields: [reasonField(), field("count", `To confirm, type the number of events: ${count}`, "", { required: true, inputmode: "numeric", autocomplete: "off" })],
     run: async (given, report) => {
       const reason = String(given.get("reason"));
       if (String(given.get("count")).replace(/[\s,]/g, "") !== String(count)) throw new Error(`That is not ${count}. Nothing was erased.`);
-      const quoted = texts.find((text) => text.length > 2 && reason.toLowerCase().includes(text.toLowerCase()));
-      if (quoted && reason !== warnedReason) {
-        warnedReason = reason;
-        throw new Error(`The reason contains "${quoted}", which would be kept forever. Nothing was erased: change the reason, or confirm again.`);
-      }
+      const words = reason.toLowerCase().split(/[^\p{L}\p{M}\p{N}]+/u);
+      const quoted = texts.find((text) => (text.length > 2 ? reason.toLowerCase() : words).includes(text.toLowerCase()));
+      if (quoted) throw new Error(`The reason contains "${quoted}", which would be kept forever. Nothing was erased: give a reason without it, such as a ticket number.`);
       const result = await eraseEvents(plan, reason, report);
       if (!result.failure) await eraseRecords(plan, reason, result);
       else if (plan.quotes) result.warnings = ["The text was not erased from Daybook's activity records.", OLD_ALERTS_STAY];

@@ -46,7 +46,7 @@ function readParts(text, start, isValue) {
   const parts = [""];
   let [end, depth] = [start, 0];
   while (end < text.length && !/\s/.test(text[end]) && (text[end] !== ")" || depth > 0)) {
-    if (text[end] === '"' && (isValue || end === start)) {
+    if (text[end] === '"' && (isValue || ["", "*"].includes(text.slice(start, end)))) {
       const { length, content } = unquote(text.slice(end));
       parts[parts.length - 1] += content;
       end += length;

@@ -92,7 +92,10 @@ indirect enum ColumnCondition {
         guard text.attributes.contains(.notes) else { return places }
         // A text with a backslash is also looked for in the notes as they were sent.
         if text.folded.contains(UInt8(ascii: "\\")) { places.append(.candidate(.flag(.escaped))) }
-        return places + [.candidate(.flag(.irregular)), inNotes(text.folded)]
+        let notes = inNotes(text.folded)
+        return places + [
+            .candidate(.flag(.irregular)), text.wordEnds.isEmpty ? notes : .candidate(notes),
+        ]
     }
 
     private static func inNotes(_ text: [UInt8]) -> ColumnCondition {

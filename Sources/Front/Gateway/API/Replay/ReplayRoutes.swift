@@ -17,8 +17,9 @@ enum ReplayRoutes {
             .query(
                 "newest", .number(UInt64(UInt32.max)), "start with this many of the last events"),
             .query(
-                "purpose", .words(["erasure"]),
-                "return only unique_ids and do not record the filter; needs permission to erase"),
+                "purpose", .words(ErasureListing.purposes),
+                "list unique_ids by an erasure's rules, and do not record the filter; needs "
+                    + "permission to erase. erasure-current tests only current revisions"),
             .query("follow", .flag, "keep the stream open and send new events"),
             .query(
                 "removals", .flag, "add rows that say which events to delete from a copy"),
@@ -46,21 +47,18 @@ enum ReplayRoutes {
         let times: TimeReading = request.times(state)
         var filter: EventFilter = EventSelection.filter(query, times, &faults)
         form.query = EventSelection.requireQuery(
-            of: request, resumedAt: resumedAt, times, in: &filter, &faults)
+            of: request, resumedAt: resumedAt, times, in: &filter, &faults,
+            isErasure: query.word("purpose") != nil)
         filter.resources = EventSelection.resources(query, &faults)
         let newest: UInt32? = query.sequence("newest", &faults).map { UInt32(clamping: $0.value) }
         let follow: Bool = query.flag("follow", &faults)
         let stale: Bool = query.flag("stale", &faults)
         let after: Sequence? = query.after(isStale: stale, &faults)
-        switch query.word("purpose") {
-        case nil: break
-        case "erasure" where filter.resources == .auditEvents:
+        if query.word("purpose") != nil {
+            try ErasureListing.narrow(&filter, by: query, until: until, &faults)
             // Without permission to erase, this is an ordinary replay, which is recorded with its
             // conditions.
-            let erase: Route.Permission = ("audit_events_fmp", "erase")
-            form.isErasureListing =
-                (try? Authorization.authorize(credential.authority, erase)) != nil
-        default: faults.append(ParameterFault("purpose", .unrecognized, "erasure, of audit events"))
+            form.isErasureListing = (try? ErasureQuery.authorize(request)) != nil
         }
         let access = try EventAccess(credential, to: .replay(filter.resources), state)
         try access.limit(&filter)

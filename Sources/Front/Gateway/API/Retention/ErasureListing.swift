@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import Queries
 import Records
 
 /// The rows of a replay with `purpose=erasure`. Its conditions are not recorded, so it shows only
@@ -12,6 +13,29 @@ enum ErasureListing {
         "unique_id", "erased", "expired", "first_sequence", "sequence", "revision", "recorded_at",
         "leaf_hash",
     ]
+
+    static let purposes: [String] = ["erasure", "erasure-current"]
+
+    /// Applies the rules of an erasure to a replay's filter.
+    static func narrow(
+        _ filter: inout EventFilter, by query: NativeQuery, until: Sequence?,
+        _ faults: inout [ParameterFault]
+    ) throws(Refusal) {
+        let purpose = query.word("purpose") ?? ""
+        if !purposes.contains(purpose) || filter.resources != .auditEvents {
+            faults.append(ParameterFault("purpose", .unrecognized, "erasure, of audit events"))
+        }
+        // Any other replay ignores an empty condition, and so selects more.
+        let isQueryBlank = query.isEmpty("q") || query.word("q")?.allSatisfy(\.isWhitespace) == true
+        if isQueryBlank { faults.append(ParameterFault("q", .empty, "at least one condition")) }
+        for name in EventCondition.all.map(\.name) + ["search.term"] where query.isEmpty(name) {
+            faults.append(ParameterFault("\(name)", .empty, "at least one character"))
+        }
+        if let term = query.word("search.term"), let search = filter.search {
+            filter.search = try ErasureQuery.condition(forTerm: term, in: search.attributes)
+        }
+        if purpose == "erasure-current" { filter.newestBefore = until ?? .greatest }
+    }
 
     static func reduce(_ rows: [UInt8]) -> [UInt8] {
         var output: [UInt8] = []

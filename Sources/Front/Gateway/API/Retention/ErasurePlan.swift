@@ -112,11 +112,13 @@ extension ErasurePlan.Step {
 }
 
 extension QueryTerm {
-    /// How a run ended is known only from its newest revision: every run was once `running`.
+    /// How a run went is known only from its newest revision: every run was once `running`, and its start
+    /// may have been corrected.
     fileprivate var erasureScope: ErasurePlan.Scope {
         switch self {
-        case .word, .text, .exact, .pattern, .member, .started, .recorded: .anyRevision
-        case .duration, .outcome, .finished, .alertsSuppressed, .writtenBy: .newestRevision
+        case .word, .text, .exact, .pattern, .member, .recorded: .anyRevision
+        case .started, .duration, .outcome, .finished, .alertsSuppressed, .writtenBy:
+            .newestRevision
         }
     }
 }

@@ -12,6 +12,8 @@ struct ErasureQuery {
     let quoted: QuotedText
     /// With every operator, and with absolute times.
     let understood: String
+    /// The same with stars at both ends of each text, so that it also matches inside words.
+    let widened: String
 
     /// Refuses a blank query, which would match every event, and one that may be misunderstood.
     init(
@@ -19,7 +21,9 @@ struct ErasureQuery {
     ) throws(Refusal) {
         let times: TimeReading = request.times(state)
         let typed: TypedQuery
-        do throws(QueryError) { typed = try TypedQuery(text, now: now, times: times) } catch {
+        do throws(QueryError) {
+            typed = try TypedQuery(text, now: now, times: times, isErasure: true)
+        } catch {
             throw Refusal.judging([ParameterFault(.query, error)])
         }
         if let hint = typed.hint { throw Refusal.judging([ParameterFault(.query, hint)]) }
@@ -36,8 +40,19 @@ struct ErasureQuery {
             throw Refusal.judging([ParameterFault("q", .empty, "at least one condition")])
         }
         expression = query.expression
-        understood = expression.text(times)
+        understood = expression.text(times, wordEnds: \.wordEnds)
+        widened = expression.text(times) { _ in [] }
         quoted = QuotedText(query: text, query.expression)
+    }
+
+    /// The condition for the `search.term` of an erasure. Refuses a blank one.
+    static func condition(
+        forTerm term: String, in attributes: TextCondition.Attributes = .all
+    ) throws(Refusal) -> TextCondition {
+        guard let condition = TextCondition(erasing: term, in: attributes) else {
+            throw Refusal.judging([ParameterFault("search.term", .empty, "at least one character")])
+        }
+        return condition
     }
 
     /// Only those who may erase can search without a record of their query.
@@ -48,6 +63,7 @@ struct ErasureQuery {
     static let planSchema: Schema = .object([
         .required("query_time", .time), .required("texts", .array(.text())),
         .required("plan", .object([], isOpen: true)), .required("understood", .text()),
+        .required("widened", .text()),
     ])
 
     /// The response to `POST /v1/erasures/plan`, whose body was read.
@@ -61,6 +77,7 @@ struct ErasureQuery {
         object.member("query_time", RFC3339.text(now), to: &output)
         object.member("texts", query.quoted.texts, to: &output)
         object.member("understood", query.understood, to: &output)
+        object.member("widened", query.widened, to: &output)
         object.name("plan", to: &output)
         ErasurePlan(query.expression).root.append(to: &output)
         object.close(to: &output)

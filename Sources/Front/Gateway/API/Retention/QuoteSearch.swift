@@ -36,7 +36,14 @@ package struct QuoteSearch: BufferedReader {
         guard isDryRun || reason != nil else {
             throw Refusal.judging([ParameterFault("reason", .missing, "it is required")])
         }
-        text = query.isEmpty ? QuotedText(term: term) : try Self.text(of: query, request, state)
+        text =
+            query.isEmpty
+            ? QuotedText(term: try ErasureQuery.condition(forTerm: term))
+            : try Self.text(of: query, request, state)
+        guard !TextCondition.isAny(of: text.texts, inReason: reason ?? "") else {
+            let detail = "it contains the text to be erased, and a reason is kept for good"
+            throw Refusal.judging([ParameterFault("reason", .notAllowed, detail)])
+        }
         self.from = Sequence(UInt64(from))
         self.reason = isDryRun ? nil : reason
         commandID = request.entropy().request

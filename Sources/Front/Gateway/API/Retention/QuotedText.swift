@@ -38,9 +38,8 @@ struct QuotedText: Sendable {
     /// A record of the very same query is always erased.
     private let query: String?
 
-    init(term: String) {
-        let text = TextCondition(term: term, in: Self.attributes)
-        texts = [term]
+    init(term text: TextCondition) {
+        texts = [String(decoding: text.folded, as: UTF8.self)]
         sought = [text]
         condition = .text(text)
         query = nil
@@ -58,7 +57,11 @@ struct QuotedText: Sendable {
             if !found.contains(text) { found.append(text) }
         }
         texts = found
-        sought = found.map { TextCondition(term: $0, in: Self.attributes) }
+        let conditions = expression.terms.compactMap(\.textCondition)
+        sought = found.flatMap { text -> [TextCondition] in
+            let own = conditions.filter { $0.folded.elementsEqual(text.utf8) }
+            return own.isEmpty ? [TextCondition(term: text, in: Self.attributes)] : own
+        }
         condition = Self.condition(for: expression)
         self.query = query
     }
@@ -103,13 +106,8 @@ struct QuotedText: Sendable {
     }
 
     private static func words(in expression: QueryExpression) -> [[UInt8]] {
-        expression.terms.compactMap { term -> [UInt8]? in
-            switch term {
-            case .word(let text), .text(let text): text.folded
-            default: nil
-            }
-        }
-        .filter(texts(in: expression).contains)
+        expression.terms.compactMap { $0.textCondition?.folded }
+            .filter(texts(in: expression).contains)
     }
 
     /// The value of a pasted `"name": value`, which other searches quote without the name.

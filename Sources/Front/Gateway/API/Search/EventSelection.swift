@@ -70,7 +70,7 @@ enum EventSelection {
     /// the position of a stream, which overrides `query_time`.
     static func requireQuery(
         of request: Request, resumedAt: Timestamp? = nil, _ times: TimeReading,
-        in filter: inout EventFilter, _ faults: inout [ParameterFault]
+        in filter: inout EventFilter, _ faults: inout [ParameterFault], isErasure: Bool = false
     ) -> RequestedQuery? {
         let given: Timestamp? = RequestedQuery.time(request.query.word("query_time"), &faults)
         let now: Timestamp = resumedAt ?? given ?? request.time.wall
@@ -80,7 +80,8 @@ enum EventSelection {
             faults.append(ParameterFault("q", .tooLong, detail))
             return nil
         }
-        let typed = RequestedQuery.require(text, now: now, times, in: &filter, &faults)
+        let typed = RequestedQuery.require(
+            text, now: now, times, in: &filter, &faults, isErasure: isErasure)
         guard !text.isEmpty || filter.query != nil else { return nil }
         var query = RequestedQuery(
             text, time: now, isRelative: typed?.query.hasRelativeTime == true)

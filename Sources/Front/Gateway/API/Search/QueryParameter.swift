@@ -31,11 +31,11 @@ extension RequestedQuery {
     /// matches nothing.
     static func require(
         _ text: String, now: Timestamp?, _ times: TimeReading, in filter: inout EventFilter,
-        _ faults: inout [ParameterFault]
+        _ faults: inout [ParameterFault], isErasure: Bool = false
     ) -> TypedQuery? {
         guard !text.isEmpty else { return nil }
         do throws(QueryError) {
-            let typed = try TypedQuery(text, now: now, times: times)
+            let typed = try TypedQuery(text, now: now, times: times, isErasure: isErasure)
             filter.require(typed.query.expression)
             return typed
         } catch {

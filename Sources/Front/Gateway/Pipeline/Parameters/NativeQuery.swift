@@ -49,7 +49,10 @@ struct NativeQuery {
         return Array(query.text[range])
     }
 
-    /// The same as a String.
+    /// Whether the parameter is given with an empty value.
+    func isEmpty(_ name: StaticString) -> Bool { query.value(name)?.isEmpty ?? false }
+
+    /// The value of `text` as a String.
     func word(_ name: StaticString) -> String? {
         text(name).map { String(decoding: $0, as: UTF8.self) }
     }
