@@ -95,7 +95,7 @@ struct ClusterSummaryTests {
             // A follower has reported a later commit than the leader.
             ("Has all events", 80, { $0.commit = 101 }),
             ("Has missed no event", 80, { Self.stop(2, in: &$0) }),
-            ("Position unknown", nil, { $0.nodes[2].lagEntries = 100 }),
+            ("Position unknown", nil, { $0.nodes[2].lagEntries = .some(nil) }),
             ("Position unknown", nil, { $0.serves = false }),
             // The disk hangs, and the node goes on in memory.
             ("30 log entries behind", nil, { $0.nodes[2].lagEntries = 30 }),

@@ -21,7 +21,8 @@ enum PromotionWait {
                 guard passingRefusals.contains(error.slug) else { throw error }
                 let learner = (try? ClusterView(asking: client))?.node(node)
                 let now = Clock.monotonicNanoseconds()
-                if let learner, learner.isReachable, let lag = learner.lagEntries {
+                if let learner, learner.isReachable, let known = learner.lagEntries {
+                    let lag = known ?? .max
                     let fetched = learner.storage.takeover?.fetchedBytes ?? 0
                     if lag < leastLag || fetched != fetchedBytes { patience.progress() }
                     // The lag grows while the archive is copied.

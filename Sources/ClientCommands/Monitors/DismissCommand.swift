@@ -16,22 +16,22 @@ package enum DismissCommand {
             summary: "dismiss a script's present problems",
             details: """
                 NAME is the script's whole name. A problem of a later run is shown again; a slowdown
-                stays dismissed for \(Dismissal.slowdownDays) days. An overdue job is no longer watched until it
-                runs again, unless its schedule is stated or you give --past-only.
+                stays dismissed for \(Dismissal.slowdownDays) days. The job stays watched: `daybook scripts retire`
+                ends that.
                 """,
             flags: Flag.connection + [
                 .value("problem", "PROBLEM", "only failing, overdue, hung or slower"),
                 .value("host", "HOST", "only the problems on this host"),
             ] + script + [
-                .toggle("past-only", "dismiss only past misses, and report the next one"),
+                .toggle("past-only", "the default: the next missed run is reported"),
                 .toggle("undo", "show the dismissed problems again"),
                 .toggle("json", "print one JSON object per problem"),
             ],
             examples: [
-                "daybook scripts dismiss backup --past-only",
+                "daybook scripts dismiss backup",
                 "daybook scripts dismiss 'Old export' --problem overdue",
                 "daybook scripts dismiss 'Old export' --undo",
-            ], run: { try warningOfIdleMonitors($0, dismiss) }),
+            ], run: dismiss),
         Command(
             words: ["scripts", "retire"], operands: "[NAME]", operandCount: 1, isLastOptional: true,
             summary: "stop watching a script on one host, until it runs there again",
@@ -42,7 +42,7 @@ package enum DismissCommand {
                 "daybook scripts retire 'Old export' --host fm1",
                 "daybook scripts retire 'Old export' --host fm1 --undo",
                 "daybook scripts retire --host fm1",
-            ], run: { try warningOfIdleMonitors($0, retire) }),
+            ], run: retireNamingIdleMonitors),
     ]
 
     /// A row of `GET /v1/scripts`.
@@ -92,8 +92,7 @@ package enum DismissCommand {
 
         /// Posts the change, and returns its body.
         func post(
-            _ verb: String, host: String?, problem: String? = nil, sequence: UInt64? = nil,
-            isPastOnly: Bool = false
+            _ verb: String, host: String?, problem: String? = nil, sequence: UInt64? = nil
         ) throws -> String {
             var body: [UInt8] = []
             var object = JSONObjectWriter(to: &body)
@@ -103,21 +102,21 @@ package enum DismissCommand {
             if let host { object.member("host_name", host, to: &body) }
             if let problem { object.member("problem", problem, to: &body) }
             if let sequence { object.member("sequence", sequence, to: &body) }
-            if isPastOnly { object.member("past_only", true, to: &body) }
+            // Without it, a gateway of release 0.7.0 would end the watch.
+            if verb == "dismiss", problem == "overdue" {
+                object.member("past_only", true, to: &body)
+            }
             object.close(to: &body)
             _ = try requests.client.answer(to: IdempotentRequest.post("/v1/scripts/\(verb)", body))
             return String(decoding: body, as: UTF8.self)
         }
     }
 
-    /// Runs a change that may end watches, and names the monitors that it leaves without a job.
-    private static func warningOfIdleMonitors(
-        _ arguments: Arguments, _ change: (Arguments) throws -> ExitCode
-    ) throws -> ExitCode {
-        let keepsWatches = arguments.isSet("undo") || arguments.isSet("past-only")
-        let warnings = keepsWatches ? nil : try? MonitorWarnings(arguments)
+    /// Also names the monitors that are left without a job.
+    private static func retireNamingIdleMonitors(_ arguments: Arguments) throws -> ExitCode {
+        let warnings = arguments.isSet("undo") ? nil : try? MonitorWarnings(arguments)
         let active = warnings?.monitorsWithJobs ?? []
-        let code = try change(arguments)
+        let code = try retire(arguments)
         warnings?.printIdle(among: active)
         return code
     }
@@ -163,22 +162,15 @@ package enum DismissCommand {
     ) throws {
         let (page, isUndo): (JSONAnswer, Bool) = (script.page, arguments.isSet("undo"))
         let problem: String = page.text("problem", detail)
-        let isPastOnly = arguments.isSet("past-only") && !isUndo && problem == "overdue"
         let body: String =
             isRetired
             ? try script.post("unretire", host: host)
             : try script.post(
                 isUndo ? "undismiss" : "dismiss", host: host, problem: problem,
-                sequence: isUndo ? nil : UInt64(page.text("sequence", detail)),
-                isPastOnly: isPastOnly)
-        let endsWatch: Bool =
-            !isUndo && !isPastOnly
-            && ["observed", "loose"].contains(page.text("expectation", detail))
+                sequence: isUndo ? nil : UInt64(page.text("sequence", detail)))
         let line: String =
             "\(isUndo ? "no longer dismissed" : "dismissed"): \(problem), \(script.name(on: host))"
-            + (endsWatch
-                ? ". It is no longer watched until it runs again, unless a monitor states its schedule."
-                : isPastOnly ? ". The next missed run is reported." : "")
+            + (!isUndo && problem == "overdue" ? ". The next missed run is reported." : "")
         StandardStream.output.write((arguments.isSet("json") ? body : Printable.text(line)) + "\n")
     }
 
@@ -230,7 +222,7 @@ package enum DismissCommand {
 
     private static func retire(_ script: Script, on host: String, _ arguments: Arguments) throws {
         let isUndo: Bool = arguments.isSet("undo")
-        // Dismissing a missed run ends a learned watch as well.
+        // A dismissal of a missed run from before release 0.8.0 may have ended the watch as well.
         for detail in script.page.elements("dismissed", script.row) where isUndo {
             let text = script.page.text
             guard text("problem", detail) == "overdue", text("host_name", detail) == host,

@@ -25,7 +25,7 @@ package enum MonitorCommand {
             flags: Flag.connection + MonitorFlags.all + [.json],
             examples: [
                 "daybook monitor create everything --all-scripts --notify slack:ops",
-                "daybook monitor create nightly --query 'script:Nightly' --per script --cron '30 2 * * 1-5' "
+                "daybook monitor create nightly --query 'script:Nightly' --cron '30 2 * * 1-5' "
                     + "--time-zone Europe/Vienna --notify slack:ops",
             ], run: create),
         Command(
@@ -48,7 +48,7 @@ package enum MonitorCommand {
             flags: Flag.connection + MonitorFlags.all + [.json],
             examples: [
                 "daybook monitor preview --all-scripts",
-                "daybook monitor preview --query 'script:Sync' --per script --every 15m --grace 5m",
+                "daybook monitor preview --query 'script:Sync' --every 15m --grace 5m",
             ], run: preview),
     ]
 
@@ -69,7 +69,8 @@ package enum MonitorCommand {
         Command(
             words: ["monitor", "test"], operands: "NAME", operandCount: 1,
             summary: "send a test message to each of a monitor's targets",
-            details: "Waits up to 20 seconds, and exits with 1 if a delivery fails.",
+            details:
+                "Waits up to 20 seconds, and exits with 1 if a delivery fails, or with 3 if one still waits.",
             flags: Flag.connection + [.toggle("no-wait", "only queue the messages"), .json],
             examples: ["daybook monitor test nightly", "daybook monitor test nightly --json"],
             run: test),
@@ -84,14 +85,13 @@ package enum MonitorCommand {
         let arguments = try arguments.withCronZone()
         try MonitorFlags.requireKinds(arguments)
         let body: [UInt8] = try MonitorFlags.body(name: arguments.positional[0], arguments) ?? []
-        var created: JSONAnswer?
+        var isCreated = false
         let request = IdempotentRequest.post("/v1/monitors", body)
         let code = try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
-            let monitor = try JSONAnswer(response)
-            created = monitor
-            return "created " + MonitorText(monitor).lines
+            isCreated = true
+            return "created " + MonitorText(try JSONAnswer(response)).lines
         }
-        if let created { try MonitorWarnings(arguments).print(ofNew: created, definition: body) }
+        if isCreated { try MonitorWarnings(arguments).print(ofNew: body) }
         return code
     }
 
@@ -161,12 +161,11 @@ package enum MonitorCommand {
             arguments.isSet("json")
                 ? answer.raw(root) + "\n" : lines.map { Printable.text($0) + "\n" }.joined())
         let states = results.map { answer.text("state", $0) }
-        if states.contains("waiting") {
-            StandardStream.error.write("warning: not all test messages have been delivered yet\n")
+        if case let failed = states.count(where: { $0 == "failed" }), failed > 0 {
+            throw CommandFailure(.refused, "\(Counted.text(failed, "test message")) failed")
         }
-        let failed = states.count { $0 == "failed" }
-        guard failed > 0 else { return .done }
-        throw CommandFailure(.refused, "\(Counted.text(failed, "test message")) failed")
+        guard states.contains("waiting") else { return .done }
+        throw CommandFailure(.notReady, "not all test messages have been delivered yet")
     }
 
     private static func delete(_ arguments: Arguments) throws -> ExitCode {

@@ -28,7 +28,7 @@ enum MonitorFlags {
             "per", .text,
             .value(
                 "per", "all|script|host",
-                "alert once for all runs, or separately for each script or host")),
+                "alert once for all runs, or separately for each script or host (default: script)")),
         Setting(
             "cron", .text,
             .value("cron", "EXPRESSION", "when runs are due, such as '30 2 * * 1-5'")),

@@ -17,14 +17,8 @@ struct MonitorWarnings {
         client = try HTTPClient(arguments)
     }
 
-    /// `monitor` is what the gateway made of the definition.
-    func print(ofNew monitor: JSONAnswer, definition: [UInt8]) {
+    func print(ofNew definition: [UInt8]) {
         printTargets()
-        if arguments.value("per") == nil, monitor.text("per", monitor.document.root) == "all" {
-            Warnings.print(
-                "warning: if the query matches several scripts, a good run of one hides another's "
-                    + "problem: `--per script` tells them apart")
-        }
         guard let preview = ask(IdempotentRequest.post("/v1/monitor-previews", definition)) else {
             return
         }

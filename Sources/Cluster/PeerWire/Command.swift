@@ -16,8 +16,11 @@ package struct CommandRequest: Equatable, Sendable {
     /// The stored record, its salt still zero.
     package let record: [UInt8]
     package let command: DirectoryCommand
+    /// `Directory.basis` as the gateway knew it. The leader refuses the command if its own differs.
+    package var basis: [UInt8]?
 
-    package init(id: UInt64, record: [UInt8], command: DirectoryCommand) {
+    package init(id: UInt64, record: [UInt8], command: DirectoryCommand, basis: [UInt8]? = nil) {
+        self.basis = basis
         self.id = id
         self.record = record
         self.command = command
@@ -34,6 +37,7 @@ package struct CommandRequest: Equatable, Sendable {
         guard Self.isAdministration(record) else { throw ByteDefect(offset: place.lowerBound) }
         self.record = record
         command = try DirectoryCommand(&cursor, bytes)
+        if cursor.remaining > 0 { basis = bytes.copy(try cursor.counted(bytes)) }
         try cursor.finish()
         if case .eraseBatch = command.change { return }
         guard payload.count <= Self.byteLimit else { throw ByteDefect(offset: payload.lowerBound) }
@@ -96,6 +100,7 @@ package struct CommandRequest: Equatable, Sendable {
         payload.append(littleEndian: id)
         payload.append(counted: record)
         command.append(to: &payload)
+        if let basis { payload.append(counted: basis) }
     }
 }
 

@@ -34,6 +34,8 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     package var hearsOfRestores: Bool { self >= .v10 }
     /// A node's status has a `HostCondition`.
     package var reportsHostCondition: Bool { self >= .v10 }
+    /// A command may carry the stored setting from which it was made.
+    package var checksCommandBasis: Bool { self >= .v11 }
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
@@ -103,6 +105,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var recordsClock: Bool { self >= .v8 }
     /// A pinged run's end also ends the watches of the starts that it repeated.
     package var endsRetriedStarts: Bool { self >= .v8 }
+    /// A monitor's rule says whether somebody chose to count all its runs as one job.
+    package var storesChosenGrouping: Bool { self >= .v9 }
 
     /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
     package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {

@@ -159,12 +159,14 @@ package struct ClusterClient {
     package mutating func flush() { open?.sendsAt = .zero }
 
     package mutating func command(
-        _ command: DirectoryCommand, record: [UInt8], exchange: ExchangeID, now: Instant
+        _ command: DirectoryCommand, record: [UInt8], basis: [UInt8]? = nil, exchange: ExchangeID,
+        now: Instant
     ) {
         commands.append(
             PendingCommand(
                 exchange: exchange,
-                request: CommandRequest(id: takeID(), record: record, command: command),
+                request: CommandRequest(
+                    id: takeID(), record: record, command: command, basis: basis),
                 deadline: now.advanced(byNanoseconds: deadlineNanoseconds)))
     }
 
@@ -406,7 +408,11 @@ package struct ClusterClient {
         for place in commands.indices where commands[place].node == nil {
             commands[place].node = leader
             let isAgain = commands[place].mayBeDone && PlantedBug.retryWithNewRequest.isPlanted
-            let request = isAgain ? renamed(commands[place].request) : commands[place].request
+            var request = isAgain ? renamed(commands[place].request) : commands[place].request
+            let versions = nodes.first { $0.id == leader }?.versions
+            if versions.flatMap({ PeerVersion(common: $0) })?.checksCommandBasis != true {
+                request.basis = nil
+            }
             send(.command, to: leader) { request.append(to: &$0) }
         }
         if !requests.isEmpty { sendRequests(to: leader) }

@@ -2,6 +2,14 @@ import Bytes
 
 /// Finds monitors that cannot work, and targets that take no messages.
 enum AlertingFindings {
+    static func warnings(_ view: ClusterView) -> [String] {
+        (view.alerting?.spanningMonitors ?? []).map { name in
+            "The monitor \(name) counts all its scripts as one job, so a good run of one ends "
+                + "another's failure. Run `daybook monitor update \(name) --per script`. If that is "
+                + "intended, use `--per all` once the upgrade is finished."
+        }
+    }
+
     static func findings(_ examination: ClusterExamination) -> [Finding] {
         guard let alerting = examination.view.alerting else { return [] }
         var findings: [Finding] = []

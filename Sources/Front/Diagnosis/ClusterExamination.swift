@@ -41,7 +41,7 @@ package struct ClusterExamination {
         (view.isRehearsal ? [Self.rehearsalWarning] : []) + SigningFindings(self).warnings
             + CompactionObstacles(status: view).scheduleWarnings.map(LinkText.sentence)
             + LimitWarnings(view).warnings + setAsideWarnings + openProblemWarnings
-            + restartWarnings
+            + restartWarnings + AlertingFindings.warnings(view)
             + (view.isReplaced ? [] : ClientFindings(self)?.warnings ?? [])
     }
 
@@ -299,13 +299,13 @@ package struct ClusterExamination {
                         + (node.lacksRoom
                             ? "" : " If the number does not rise, check its network."),
                     command: daybook("status")))
-        } else if node.lag > Self.lagEntries {
+        } else if view.lag(of: node) > Self.lagEntries {
             findings.append(
                 Finding(
                     .nodeLags, node: id(node),
                     problem: view.confirmedLag(of: node) == nil
                         ? "\(title(node)) \(LinkText.unconfirmedPosition)."
-                        : "\(title(node)) lacks the last \(node.lag) entries of the log.",
+                        : "\(title(node)) lacks the last \(view.lag(of: node)) entries of the log.",
                     meaning:
                         "Until it catches up, new events are stored only on the other nodes. If "
                         + "this lasts, its disk or network is slow.",

@@ -57,6 +57,13 @@ extension GatewayServer {
                 case .command(let command) = connection.exchange
             else { return }
             if let version = core.state.directory?.version { loops.answered(by: version) }
+            // Planning the request again applies it to the setting as it is now.
+            if outcome == .objected(.outdatedBasis),
+                now.nanoseconds(since: connection.admittedAt)
+                    < configuration.settings.requestDeadlineNanoseconds
+            {
+                return admit(connection, isOversized: false, now: now)
+            }
             if case .done(.session(let id)) = outcome { core.noteUse(of: id, at: Self.wall) }
             if features.mail.holds(outcome, command, for: connection, core.state, now: now) {
                 return features.schedule.wake()

@@ -105,6 +105,12 @@ extension GatewayServer {
             wait(connection, isOversized: isOversized)
         } else if case .awaitUse = plan {
             wait(connection, isOversized: isOversized)
+        } else if case .respond(let response) = plan, response.status == 400,
+            connection.isIdentified, !connection.recordsEvents,
+            features.targets.findsOtherFiles(self, now: now)
+        {
+            // The request may name a target whose file was made a moment ago.
+            admit(connection, isOversized: isOversized, now: now)
         } else {
             carryOut(plan, connection, now: now)
         }
@@ -175,7 +181,9 @@ extension GatewayServer {
                     : "and a majority has to run. Check \(LinkText.nodes(silent)), and start what is down.")
                 + (standing == nil ? "" : " `daybook doctor` says more, as root on this host.")
         let refusal = Refusal(.notReady, "No node that takes events has been heard yet. " + advice)
-        refuse(refusal, on: surface, connection, now: now)
+        refuse(
+            core.state.areDisksFull ? Refusal(.notReady) : refusal, on: surface, connection,
+            now: now)
     }
 
     func carryOut(_ plan: RequestPlan, _ connection: ClientConnection, now: Instant) {
@@ -260,7 +268,8 @@ extension GatewayServer {
     {
         var record = plan.record
         core.state.origin(of: plan, from: source)?.put(in: &record)
-        cluster.command(plan.command, record: record, exchange: exchange, now: now)
+        let basis = core.state.directory?.basis(of: plan.command.change)
+        cluster.command(plan.command, record: record, basis: basis, exchange: exchange, now: now)
     }
 
     func begin(_ exchange: ClientConnection.Exchange, _ connection: ClientConnection) {

@@ -37,6 +37,7 @@ def oncall(server):
     """A session of shop. Each application has a failed run, and it and the cluster a monitor."""
     create_applications(server)
     for name, owner in OWNERS.items():
+        server.call("POST", "/v1/targets", {"name": name, "kind": "slack", "secret": f"{server.url}/{name}"})
         definition = {"name": name, "per": "script", "targets": [f"slack:{name}"]}
         server.call("POST", "/v1/monitors", definition | owner)
     server.append([ended_run(f"{slug}-1", slug, "Import") for slug in ("shop", "payroll")])

@@ -54,6 +54,7 @@ def stated_lags(cluster, has_majority):
         rows["its JSON"] = cluster.run("member", "list", "--json").json["members"]
     for place, nodes in rows.items():
         known = [row for row in nodes if row.get("position_known", "lag_entries" in row)]
+        assert known == [row for row in nodes if row.get("lag_entries") is not None], place
         lags[place] = {row["id"]: row["lag_entries"] for row in known}
     return lags
 

@@ -56,9 +56,9 @@ class Sweep:
         server.call("POST", "/v1/subscriptions", {"name": "unread", "from": 0})
         self.lease = server.call("GET", "/v1/subscriptions/known/events")["lease"]
         server.call("POST", "/v1/sinks", self.valid(self.operations["POST /v1/sinks"]) | {"name": "known"})
-        server.call("POST", "/v1/monitors", {"name": "known", "cron": "0 3 * * *", "targets": ["json:known"]})
         target = self.valid(self.operations["POST /v1/targets"])
         server.call("POST", "/v1/targets", target | {"name": "known"})
+        server.call("POST", "/v1/monitors", {"name": "known", "cron": "0 3 * * *", "targets": ["json:known"]})
         server.call("POST", "/api/v1/roles/create", {"slug": "known", "application": "planox2"})
         server.call("POST", "/api/v1/applications/create", {"slug": "known"})
         server.call("POST", "/v1/case-holds", {"name": "known", "reason": "r", "script_name": "held"})

@@ -38,13 +38,10 @@ def history(server):
 
 
 class TestWatches:
-    def test_a_new_monitor_says_what_it_watches_and_warns_of_a_target_that_is_missing(self, server):
-        done = server.run(
-            "monitor", "create", "all", "--all-scripts", "--grace", "1s", "--notify", "slack:opps"
-        )
+    def test_a_new_monitor_says_what_it_watches(self, server):
+        done = server.run("monitor", "create", "all", "--all-scripts", "--grace", "1s")
         coverage = "whether 3 jobs run on time; it has not learned yet when 1 other job runs"
         assert f"It watches {coverage}." in done.stdout
-        assert "daybook target create opps --kind slack" in done.stderr
         await_hosts(server, ["old1", "old2"])
         await_watching(server, f"all: watches {coverage}")
 
@@ -54,10 +51,13 @@ class TestWatches:
     def test_a_script_without_a_schedule_says_so(self, server):
         assert "Its runs show no schedule yet" in server.run("scripts", "show", "by hand").stdout
 
-    def test_dismissing_one_host_leaves_the_other_and_says_that_the_watch_ends(self, server):
+    def test_dismissing_one_host_leaves_the_other_and_keeps_the_watch(self, server):
         output = server.run("scripts", "dismiss", "rotate", "--host", "old1").stdout
-        assert "on old1. It is no longer watched" in output and "old2" not in output
+        assert "on old1. The next missed run is reported" in output and "old2" not in output
         await_hosts(server, ["old2"])
+        assert "not watched" not in server.run("scripts", "show", "rotate").stdout
+        body = JOB | {"problem": "overdue", "sequence": 1, "past_only": False}
+        assert b"/v1/scripts/retire" in server.ask("POST", "/v1/scripts/dismiss", body).body
 
     def test_retiring_needs_a_host_that_has_run_the_script(self, server):
         assert "has run on db1, old1, old2" in server.run("scripts", "retire", "rotate", code=2).stderr
@@ -70,7 +70,7 @@ class TestWatches:
         server.run(*retire)
         await_hosts(server, [])
         assert "not watched; was every hour" in server.run("scripts", "show", "rotate").stdout
-        await_watching(server, "whether 1 job runs on time;")
+        await_watching(server, "whether 2 jobs run on time;")
         server.run(*retire, "--undo")
         await_hosts(server, ["old2"])
         server.run(*retire)
@@ -83,7 +83,7 @@ class TestWatches:
         [
             ("dump", ("retire", "--host", "web1"), ("--per", "script", "--cron", "0 * * * *")),
             ("sync", ("retire", "sync"), ("--every", "1h")),
-            ("scan", ("dismiss", "scan"), ("--observed-schedule",)),
+            ("scan", ("retire", "scan"), ("--observed-schedule",)),
         ],
     )
     def test_a_monitor_that_is_left_without_a_job_is_named(self, server, script, change, schedule):

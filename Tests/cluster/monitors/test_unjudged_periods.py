@@ -1,4 +1,4 @@
-"""Messages about missed runs name Daybook's own outage, and say when a dismissal has ended the watch."""
+"""Messages about missed runs name Daybook's own outage, and say when a retirement has ended the watch."""
 
 import email
 import email.policy
@@ -13,7 +13,7 @@ HOUR = 3_600
 DAY = 24 * HOUR
 
 
-def test_a_nightly_job_is_missed_during_an_outage_and_then_dismissed_twice(start_cluster, scratch):
+def test_a_nightly_job_is_missed_during_an_outage_and_then_dismissed_and_retired(start_cluster, scratch):
     with mock_server(make_certificate(scratch / "tls")) as smtp:
         server = start_cluster(serve=True, fake_clock=True, flags=smtp.flags)
 
@@ -33,11 +33,11 @@ def test_a_nightly_job_is_missed_during_an_outage_and_then_dismissed_twice(start
         server.start()
         assert "backup did not run" in mail(1) and "Daybook was not listening" in mail(1)
 
-        assert "next missed run is reported" in server.run("scripts", "dismiss", "backup", "--past-only").stdout
+        assert "next missed run is reported" in server.run("scripts", "dismiss", "backup").stdout
         assert mail(2).startswith("Dismissed: backup")
         server.restart()
         server.clock.move(DAY)
         assert mail(3).startswith("backup did not run")
 
-        server.run("scripts", "dismiss", "backup")
+        server.run("scripts", "retire", "backup")
         assert mail(4).startswith("Dismissed, and no longer watched: backup")

@@ -88,7 +88,7 @@ class TestFromOneNodeToFiveAndBack:
 
     def test_a_lagging_learner_is_refused_with_what_it_lacks(self, cluster, load):
         add_node(cluster, 4)
-        until(lambda: members(cluster)[4]["lag_entries"] < 1000, 60, "node 4 catches up")
+        until(lambda: members(cluster)[4]["lag_entries"] in range(1000), 60, "node 4 catches up")
         with paused(cluster, 4):
             load.until_more(300)
             # One that answered a moment ago and lacks little would be promoted, and rightly.
@@ -131,7 +131,7 @@ class TestFromOneNodeToFiveAndBack:
         assert fetched == sorted(fetched)
         # On a fast machine the others append more in a second than it may fetch.
         cluster.start(7)
-        until(lambda: members(cluster)[7]["lag_entries"] < 1000, 60, "node 7 catches up")
+        until(lambda: members(cluster)[7]["lag_entries"] in range(1000), 60, "node 7 catches up")
         member(cluster, "remove", 7)
         cluster.kill(7)
 
@@ -156,7 +156,7 @@ class TestFromOneNodeToFiveAndBack:
         cluster.start(node)
         until(lambda: members(cluster)[node]["reachable"], 60, f"node {node} is back")
         load.until_more(300)
-        until(lambda: members(cluster)[node]["lag_entries"] < 100, 60, f"node {node} has caught up")
+        until(lambda: members(cluster)[node]["lag_entries"] in range(100), 60, f"node {node} has caught up")
         cluster.kill(node)
         shutil.rmtree(cluster.data(node))
         copy.rename(cluster.data(node))

@@ -36,6 +36,8 @@ package enum DirectoryObjection: UInt8, CaseIterable, Error, Sendable {
     case unknownMonitor = 20
     /// A reset would move a reader of removals forward.
     case skipsRemovals = 21
+    /// The setting from which the command was made has changed since. From `PeerVersion.v11` on.
+    case outdatedBasis = 60
     case unknownTarget = 90
     /// The secret is encrypted with another key than the stored ones.
     case otherKey = 91
@@ -55,6 +57,19 @@ package enum DirectoryObjection: UInt8, CaseIterable, Error, Sendable {
 }
 
 extension Directory {
+    /// The stored setting that `change` replaces whole, although its request may name only a part; nil for
+    /// other changes.
+    package func basis(of change: DirectoryCommand.Change) -> [UInt8]? {
+        var bytes: [UInt8] = []
+        switch change {
+        case .directory(.monitor(.update(let definition))):
+            monitors.monitor(named: definition.name)?.definition.append(to: &bytes)
+        case .directory(.setMailServer(.some)): mailServer?.append(to: &bytes)
+        default: return nil
+        }
+        return bytes
+    }
+
     /// Judges a change against this state, as its author at `now`; `application` is the one it acts
     /// for. The leader judges last and alone; gateways judge by it in advance.
     package func judge(

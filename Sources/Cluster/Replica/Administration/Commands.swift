@@ -131,6 +131,9 @@ extension ReplicatedLog {
         } catch {
             return error == .permission || error == .credential ? .refused : .objected(error)
         }
+        if let basis = request.basis, basis != ledger.directory.basis(of: request.command.change) {
+            return .objected(.outdatedBasis)
+        }
         switch request.command.change {
         case .createToken(let row):
             if row.kind == .ping, ledger.rules.version < .v5 { return .refused }
@@ -184,6 +187,9 @@ extension ReplicatedLog {
             return .objected(.inUse)
         case .monitor where ledger.rules.version < .v4: return .refused
         case .monitor(.create(let monitor)), .monitor(.update(let monitor)):
+            guard !monitor.rule.isWholeChosen || ledger.rules.version.storesChosenGrouping else {
+                return .refused
+            }
             let targets = monitor.delivery.targets
             return ChatTarget.newerKind(among: targets, than: ledger.rules.version) == nil
                 ? nil : .refused

@@ -79,6 +79,9 @@ package struct MonitorRule: Equatable, Sendable {
         package static let slower: Checks = .init(rawValue: 2)
     }
 
+    /// Stored in place of the grouping, from `LogRules.v9` on.
+    private static let chosenWholeCode: UInt8 = 3
+
     /// Times in the queries are read by its conventions. Empty for an administrator's token.
     package var application: String = ""
     package var reach: Reach = .all
@@ -87,6 +90,8 @@ package struct MonitorRule: Equatable, Sendable {
     /// Which of them have failed; empty for those whose outcome says so.
     package var failedQuery: String = ""
     package var grouping: Grouping = .whole
+    /// Whether somebody asked for the grouping `whole`, which was the default before release 0.8.0.
+    package var isWholeChosen: Bool = false
     package var schedule: MonitorSchedule = .none
     /// How late a run may start; 0 for the schedule's default.
     package var graceSeconds: UInt32 = 0
@@ -108,7 +113,12 @@ package struct MonitorRule: Equatable, Sendable {
         reach = try Reach(&cursor, bytes)
         query = try cursor.text(bytes)
         failedQuery = try cursor.text(bytes)
-        grouping = try cursor.enumeration(bytes)
+        let code: UInt8 = try cursor.integer(bytes)
+        isWholeChosen = code == Self.chosenWholeCode
+        guard let grouping = Grouping(rawValue: isWholeChosen ? 0 : code) else {
+            throw ByteDefect(offset: cursor.offset - 1)
+        }
+        self.grouping = grouping
         schedule = try MonitorSchedule(&cursor, bytes)
         graceSeconds = try cursor.integer(bytes)
         maxDurationSeconds = try cursor.integer(bytes)
@@ -124,7 +134,7 @@ package struct MonitorRule: Equatable, Sendable {
         bytes.append(reach.rawValue)
         bytes.append(counted: query)
         bytes.append(counted: failedQuery)
-        bytes.append(grouping.rawValue)
+        bytes.append(isWholeChosen ? Self.chosenWholeCode : grouping.rawValue)
         schedule.append(to: &bytes)
         bytes.append(littleEndian: graceSeconds)
         bytes.append(littleEndian: maxDurationSeconds)

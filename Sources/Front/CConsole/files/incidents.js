@@ -47,9 +47,8 @@ async function dismiss({ id, monitor, problem, run }, { reload, signal }) {
   const found = script.details.filter((/** @type {Row} */ detail) => detail.incidents?.includes(id));
   // A script lists only the newest of its problems.
   const details = found.length ? found : [{ problem, scope: "host", host_name: run.host_name, sequence: Math.max(run.sequence, script.last_run.sequence) }];
-  let warning = "";
   const isDone = await formDialog(`Dismiss: ${run.script_name} (${PROBLEMS[problem].label.toLowerCase()})`, "Dismiss", [],
-    () => `This hides the problem for everybody, and closes its alerts. ${dismissalEffect(details)}`, async () => { warning = await dismissDetails(script, details); });
+    () => `This hides the problem for everybody, and closes its alerts. ${dismissalEffect(details)}`, () => dismissDetails(script, details));
   if (!isDone) return;
   let isOpen = true;
   for (let waited = 0; isOpen && waited < CLOSING_SECONDS; waited += 1) {
@@ -57,7 +56,7 @@ async function dismiss({ id, monitor, problem, run }, { reload, signal }) {
     const { incidents } = await ask(`/v1/incidents?state=open&monitor=${encodeURIComponent(monitor)}&limit=1&before=${id + 1}`, { signal });
     isOpen = incidents[0]?.id === id;
   }
-  say(warning || (isOpen ? "The problem was dismissed, but its alert is still open" : "The problem was dismissed, and its alert is closed"));
+  say(isOpen ? "The problem was dismissed, but its alert is still open" : "The problem was dismissed, and its alert is closed");
   await reload();
 }
 

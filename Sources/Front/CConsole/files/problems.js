@@ -1,6 +1,6 @@
 // The four problems of scripts: their names, their rows, and dismissing them.
 
-import { Refusal, ask } from "./api.js";
+import { ask } from "./api.js";
 import { make, plural, withWholeDurations } from "./dom.js";
 import { eventAddress } from "./rows.js";
 import { linkedRow, nameOf, placeOf } from "./script-data.js";
@@ -50,23 +50,13 @@ export function findings(scripts, member, only = "") {
 }
 
 /**
- * Dismisses each of these details for its own host. Returns a warning if that may have ended a watch.
+ * Dismisses each of these details for its own host.
  * @param {Row} script @param {Row[]} details
  */
 export async function dismissDetails(script, details) {
-  let warning = "";
-  for (const { problem, sequence, scope, expectation, host_name: host } of details) {
-    const body = { ...identity(script), problem, sequence, host_name: scope === "host" ? host : undefined };
-    const pastOnly = (problem === "overdue" && expectation !== "stated") || undefined;
-    try {
-      await ask("/v1/scripts/dismiss", { body: { ...body, past_only: pastOnly } });
-    } catch (error) {
-      if (!pastOnly || !(error instanceof Refusal) || error.reason !== "upgrade-unfinished") throw error;
-      await ask("/v1/scripts/dismiss", { body });
-      warning = "The upgrade is not finished, so the job's learned schedule is not watched until it runs again.";
-    }
+  for (const { problem, sequence, scope, host_name: host } of details) {
+    await ask("/v1/scripts/dismiss", { body: { ...identity(script), problem, sequence, host_name: scope === "host" ? host : undefined } });
   }
-  return warning;
 }
 
 /**
@@ -132,10 +122,10 @@ export class ProblemList {
 
   /** @param {Finding} finding */
   async #dismiss(finding) {
-    const warning = await dismissDetails(finding.script, finding.details);
+    await dismissDetails(finding.script, finding.details);
     const undo = make("button", { onclick: () => this.#undo(finding) }, "Undo");
     this.undoBanner.replaceChildren(make("span", null, "Dismissed for everybody: ", make("bdi", null, describe(finding)), ". ",
-      warning || dismissalEffect(finding.details), finding.details.length >= DETAILS_OF_SERVER && ` Only the newest ${DETAILS_OF_SERVER} were dismissed.`), undo);
+      dismissalEffect(finding.details), finding.details.length >= DETAILS_OF_SERVER && ` Only the newest ${DETAILS_OF_SERVER} were dismissed.`), undo);
     if (finding.problem === "overdue") undo.before(make("button", { onclick: () => this.#retire(finding) }, "Stop watching"));
     this.undoBanner.hidden = false;
     undo.focus();

@@ -6,7 +6,7 @@ extension ClusterView {
         if node.answersLeader == false { return ("node-cut-off", "does not answer the leader") }
         if node.isTransferring { return ("node-lags", "still copies the archive of another") }
         if node.isStalled == true { return ("node-stalled", LinkText.stall(node, in: self)) }
-        guard node.lag > ClusterExamination.lagEntries else { return nil }
+        guard lag(of: node) > ClusterExamination.lagEntries else { return nil }
         let known = confirmedLag(of: node).map { "lacks \($0) entries" }
         return ("node-lags", known ?? LinkText.unconfirmedPosition)
     }

@@ -27,6 +27,8 @@ package struct AlertingView: StatusObject {
     package var refusingTargets: [FailingTarget] = []
     /// A sentence about monitors that are not evaluated.
     package var monitorProblem: String?
+    /// The first monitors that count several scripts as one job, because that was once the default.
+    package var spanningMonitors: [String] = []
 
     package init() {}
 
@@ -38,5 +40,6 @@ package struct AlertingView: StatusObject {
         coder.member("failing_addresses", &failingAddresses, unless: [])
         coder.member("refusing_targets", &refusingTargets, unless: [])
         coder.optional("monitor_problem", &monitorProblem)
+        coder.member("spanning_monitors", &spanningMonitors, unless: [])
     }
 }

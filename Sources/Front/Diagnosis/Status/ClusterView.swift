@@ -183,7 +183,13 @@ package struct ClusterView: StatusObject {
     /// and `applied` go on in memory while its disk hangs.
     package func durableIndex(of member: NodeView) -> UInt64 {
         let end = node(leader)?.lastIndex ?? 0
-        return end - min(member.lag, end)
+        return end - min(lag(of: member), end)
+    }
+
+    /// The most entries that the node's disk may lack: the whole log if a serving leader has not heard it.
+    func lag(of member: NodeView) -> UInt64 {
+        guard let lag = member.lagEntries else { return 0 }
+        return lag ?? (serves ? node(leader)?.lastIndex ?? 0 : 0)
     }
 
     /// Nodes that the gateway reaches and that hear this one.
@@ -227,11 +233,12 @@ package struct ClusterView: StatusObject {
     /// Nodes that lagged in `earlier` too and have stored nothing since, for no known reason.
     package func motionless(since earlier: ClusterView) -> [UInt64] {
         nodes.filter { node in
-            guard node.isReachable, node.lag > 0, !node.isTransferring,
+            guard node.isReachable, lag(of: node) > 0, !node.isTransferring,
                 node.answersLeader != false, node.isStalled != true, !node.diskWentBack,
                 let before = earlier.node(node.id)
             else { return false }
-            return before.lag > 0 && earlier.durableIndex(of: before) == durableIndex(of: node)
+            return earlier.lag(of: before) > 0
+                && earlier.durableIndex(of: before) == durableIndex(of: node)
         }.map(\.id)
     }
 

@@ -4,7 +4,7 @@
 extension ClusterView {
     /// The entries that the node's disk lacks; nil if the leader has not confirmed that.
     package func confirmedLag(of node: NodeView) -> UInt64? {
-        serves && durableIndex(of: node) > 0 ? node.lagEntries : nil
+        serves && durableIndex(of: node) > 0 ? node.lagEntries.flatMap(\.self) : nil
     }
 
     /// A follower's report may be newer than the leader's, from which the positions come.

@@ -69,8 +69,8 @@ package struct NodeView: StatusObject {
     /// The disk that the leader has on record; `.some(nil)` if it has none.
     package var incarnation: String??
     package var isDistrusted: Bool?
-    /// An upper bound: the whole log for a node that the leader has not heard.
-    package var lagEntries: UInt64?
+    /// The entries that its disk lacks; `.some(nil)` while the leader does not know its position.
+    package var lagEntries: UInt64??
     /// The time since the gateway or a reachable node last heard this unreachable one.
     package var silentMilliseconds: UInt64?
     /// Whether the cluster promotes this learner by itself.
@@ -147,7 +147,6 @@ package struct NodeView: StatusObject {
     var awaitsJoin: Bool {
         isInvited && !isReachable && !isLinkRefused && incarnation == .some(nil)
     }
-    package var lag: UInt64 { lagEntries ?? 0 }
     package var diskWentBack: Bool { isDistrusted == true }
     package var hasDiskRoom: Bool? { storage.totalBytes > 0 ? !storage.isLow : nil }
     /// Whether events or background work wait for disk space.

@@ -82,6 +82,13 @@ final class TargetWorker: BackgroundWork {
         return loop.core.state.targetSite.key != nil
     }
 
+    /// Lists the secret files again, and returns whether they have changed.
+    func findsOtherFiles(_ loop: GatewayServer, now: Instant) -> Bool {
+        let known = loop.core.state.targetSite.files
+        if delivery.secrets != nil { refresh(loop, now: now) }
+        return loop.core.state.targetSite.files != known
+    }
+
     func refresh(_ loop: GatewayServer, now: Instant) {
         guard let directory = loop.core.state.directory else { return }
         nextRefreshAt = now.advanced(byNanoseconds: Self.refreshNanoseconds)
@@ -100,6 +107,7 @@ final class TargetWorker: BackgroundWork {
             }.map(\.name)
         }
         site.key = key
+        site.isOnlyGateway = origin.isEmpty
         site.heartbeat = loop.configuration.heartbeat?.name
         if let path = delivery.secrets { site.files = try? SmallFile.names(in: path) }
         let files = Set(site.files ?? [])

@@ -17,6 +17,7 @@ extension Refusal {
                 .permissionDenied, "It would give, or touch, permissions that its author lacks.")
         case .keptOut: self = .keptOut
         case .registered: self.init(.emailAlreadyRegistered)
+        case .outdatedBasis: self.init(.notReady, "The setting keeps changing. Send it again.")
         case .providerChanged where !change.isSignIn:
             self.init(.notReady, "The settings of sign-in were changed meanwhile. Try again.")
         case .noRole, .emailRegistered, .providerChanged, .noPassword: self.init(signIn: objection)

@@ -96,7 +96,10 @@ enum AlertRoutes {
             break
         }
         let recipients = rules.alerts.flatMap(\.recipients)
-        if let detail = state.targetSite.misspelling(among: recipients, state.directory) {
+        let old = state.directory?.mail.rules.alerts.flatMap(\.recipients) ?? []
+        if let detail = state.targetSite.misspelling(
+            among: recipients, stored: old, state.directory)
+        {
             parameters.fault(.rules, .notAllowed, detail)
         }
         if let kind = rules.newerKind(than: state.logRules) {

@@ -1,7 +1,9 @@
 import Delivery
 package import Diagnosis
 import Ledger
+import Queries
 import Records
+import Times
 
 /// Makes the member `alerting` of the cluster's status.
 package enum AlertingStatus {
@@ -13,6 +15,9 @@ package enum AlertingStatus {
         view.isNotifyDefault = directory.findings.notify == nil
         view.heartbeat = state.targetSite.heartbeat
         view.monitorProblem = ownProblem ?? loggedMonitorProblem(state)
+        view.spanningMonitors = directory.monitors.monitors
+            .filter { spansScriptsByDefault($0.definition.rule) }.prefix(AccessStatus.nameLimit)
+            .map(\.name)
         let failures = directory.targets.failures
         let uses = failures.isEmpty ? [:] : directory.targetUses
         // A sink has findings of its own.
@@ -31,6 +36,15 @@ package enum AlertingStatus {
         let refusing = refusingTargets(directory.mail, withMail: !isMailFailing)
         view.refusingTargets = (refusing + addresses).filter { named.insert($0.name).inserted }
         return view
+    }
+
+    /// Whether the rule counts the runs of several scripts as one job, without anybody having asked for it.
+    private static func spansScriptsByDefault(_ rule: MonitorRule) -> Bool {
+        guard rule.grouping == .whole, !rule.isWholeChosen else { return false }
+        let query = try? EventQuery(parsing: rule.query, now: nil, times: TimeReading())
+        for case .term(.pattern(.scriptName, let name)) in query?.expression.conjuncts ?? []
+        where !name.hasWildcard { return false }
+        return true
     }
 
     private static func failingAddresses(_ directory: Directory) -> [AlertingView.FailingTarget] {

@@ -54,7 +54,7 @@ enum ClusterSettingRequest {
             site.storedKind(of: word, directory).map { "\($0.slug):\(word)" } ?? word
         }
         MonitorRequest.validateTargets(recipients, as: .notify, &reader)
-        if let detail = site.misspelling(among: recipients, directory) {
+        if let detail = site.misspelling(among: recipients, stored: recipients, directory) {
             reader.fault(.notify, .notAllowed, detail)
         }
         let targets = recipients.compactMap { ChatTarget($0) }

@@ -54,7 +54,7 @@ enum InvitationJSON {
         object.member("invited", node.isInvited, to: &body)
         object.member("reachable", node.isReachable, to: &body)
         object.name("lag_entries", to: &body)
-        node.lagEntries.appendJSON(to: &body)
+        node.lagEntries.flatMap(\.self).appendJSON(to: &body)
         object.name("link_error", to: &body)
         node.linkError.appendJSON(to: &body)
         object.close(to: &body)

@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import PeerWire
 import Records
@@ -16,7 +17,7 @@ enum MemberJSON {
             .required("member", .words(["voter", "learner"])),
             .required("incarnation", .nullable(.text())), .required("disk_went_back", .flag),
             .required("reachable", .flag), .required("durable_index", .integer()),
-            .required("lag_entries", .integer()), .optional("position_known", .flag),
+            .required("lag_entries", .nullable(.integer())), .optional("position_known", .flag),
         ]))
 
     /// The members, as the leader reported them.
@@ -53,7 +54,8 @@ enum MemberJSON {
         object.member("reachable", member.isReachable, to: &output)
         object.member("durable_index", member.durable.value, to: &output)
         let lag: UInt64 = lastIndex.value - min(member.durable.value, lastIndex.value)
-        object.member("lag_entries", lag, to: &output)
+        object.name("lag_entries", to: &output)
+        (member.durable > .zero ? Optional(lag) : nil).appendJSON(to: &output)
         object.member("position_known", member.durable > .zero, to: &output)
         object.close(to: &output)
     }

@@ -31,7 +31,8 @@ enum NodeStatusJSON {
         view.incarnation = .some(
             member.incarnation == .unknown ? nil : member.incarnation.description)
         view.isDistrusted = member.isDistrusted
-        view.lagEntries = end - min(member.durable.value, end)
+        let isKnown = topology.leader?.serves == true && member.durable > .zero
+        view.lagEntries = .some(isKnown ? end - min(member.durable.value, end) : nil)
         return view
     }
 

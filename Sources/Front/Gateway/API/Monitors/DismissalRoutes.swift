@@ -58,12 +58,15 @@ enum DismissalRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         let subject: Subject = try subject(&request, bytes, state)
         let problem: ScriptProblem = try problem(&request.parameters)
-        let isPastOnly = request.parameters.flag(.pastOnly) == true && problem == .overdue
+        let isPastOnly = problem == .overdue
+        if request.parameters.flag(.pastOnly) == false, isPastOnly {
+            request.parameters.fault(.pastOnly, .notAllowed, "/v1/scripts/retire ends a watch")
+        }
         let sequence: Sequence = try newestRun(&request.parameters, bytes)
         guard !isPastOnly || state.logRules >= .v6 else {
             throw Refusal(
                 unfinishedUpgrade:
-                    "Dismissing only past misses needs `daybook upgrade finish` first.")
+                    "Dismissing a missed run needs `daybook upgrade finish` first.")
         }
         if let check = PositionCheck.plan(
             for: sequence.advanced(by: 1), parameter: "sequence", state)

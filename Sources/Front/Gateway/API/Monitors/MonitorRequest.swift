@@ -49,12 +49,13 @@ enum MonitorRequest {
         if old == nil {
             rule.application = request.credential.application
             rule.reach = caller.coversAll ? .all : .own
+            rule.grouping = .script
         }
         try readApplication(into: &rule, isUpdate: old != nil, caller, &members, state)
         readQueries(into: &rule, &members, state)
         validateApplications(of: rule, replacing: old?.rule, &members, state)
         readSchedule(into: &rule, &members, bytes, now: request.time.wall, state)
-        readChecks(into: &rule, &members, bytes)
+        readChecks(into: &rule, &members, bytes, state.logRules)
         var delivery: MonitorDelivery = old?.delivery ?? MonitorDelivery()
         readDelivery(into: &delivery, &members, bytes, state)
         try members.reader.validateInDeclaredOrder()
@@ -210,7 +211,8 @@ enum MonitorRequest {
     // MARK: What it looks for
 
     private static func readChecks(
-        into rule: inout MonitorRule, _ members: inout MonitorMembers, _ bytes: Span<UInt8>
+        into rule: inout MonitorRule, _ members: inout MonitorMembers, _ bytes: Span<UInt8>,
+        _ rules: LogRules
     ) {
         rule.maxDurationSeconds =
             members.number(.maxDurationSeconds, upTo: longestSeconds, bytes)
@@ -222,7 +224,7 @@ enum MonitorRequest {
             guard let isOn = members.flag(name) else { continue }
             rule.checks = isOn ? rule.checks.union(check) : rule.checks.subtracting(check)
         }
-        readGrouping(into: &rule, &members)
+        readGrouping(into: &rule, &members, rules)
         guard members.reader.faults.isEmpty, rule.failures == 0, rule.schedule == .none,
             rule.maxDurationSeconds == 0, rule.checks.isEmpty
         else { return }
@@ -232,21 +234,24 @@ enum MonitorRequest {
                 + "max_duration_seconds, hung or slower")
     }
 
-    /// Reads the parameter `per`. Rules that compare with usual behaviour default to `script`,
-    /// because baselines are learned per script.
-    private static func readGrouping(into rule: inout MonitorRule, _ members: inout MonitorMembers)
-    {
+    /// Reads the parameter `per`. Rules that compare with usual behaviour cannot have `all`, because
+    /// baselines are learned per script.
+    private static func readGrouping(
+        into rule: inout MonitorRule, _ members: inout MonitorMembers, _ rules: LogRules
+    ) {
         let comparesWithUsual: Bool = rule.schedule == .observed || !rule.checks.isEmpty
         let slug: String? = members.text(.per)
-        if slug == "" { rule.grouping = .whole }
         guard let slug, !slug.isEmpty else {
-            if comparesWithUsual, rule.grouping == .whole { rule.grouping = .script }
+            if slug == "" || comparesWithUsual && rule.grouping == .whole {
+                (rule.grouping, rule.isWholeChosen) = (.script, false)
+            }
             return
         }
         guard let grouping = MonitorRule.Grouping.all.first(where: { $0.slug == slug }) else {
             return members.reader.fault(.per, .unrecognized, "all, script or host")
         }
         rule.grouping = grouping
+        rule.isWholeChosen = grouping == .whole && rules.storesChosenGrouping
         if comparesWithUsual, grouping == .whole {
             let detail: String =
                 "script or host: observed_schedule, hung and slower go by each script's history"
@@ -260,13 +265,16 @@ enum MonitorRequest {
         into delivery: inout MonitorDelivery, _ members: inout MonitorMembers,
         _ bytes: Span<UInt8>, _ state: GatewayState
     ) {
+        let stored = delivery.targets
         delivery.targets =
             members.isCleared(.targets)
             ? []
             : members.reader.texts(.targets, bytes, limit: MonitorLimits.targets)
                 ?? delivery.targets
         validateTargets(delivery.targets, as: .targets, &members.reader)
-        if let detail = state.targetSite.misspelling(among: delivery.targets, state.directory) {
+        if let detail = state.targetSite.misspelling(
+            among: delivery.targets, stored: stored, state.directory)
+        {
             members.reader.fault(.targets, .notAllowed, detail)
         }
         if let kind = ChatTarget.newerKind(among: delivery.targets, than: state.logRules) {

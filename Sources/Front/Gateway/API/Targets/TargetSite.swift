@@ -16,6 +16,8 @@ package struct TargetSite: Sendable {
     package var genesis: String = "FILE"
     /// The target of its heartbeat.
     package var heartbeat: String?
+    /// Whether no other gateway can connect, as with a single `daybook serve`.
+    package var isOnlyGateway: Bool = false
 
     package init() {}
 
@@ -26,14 +28,20 @@ package struct TargetSite: Sendable {
         hasFile(name) ? nil : directory?.targets.row(named: name)?.kind
     }
 
-    /// A suggested correction, if a recipient names a stored target with another kind.
-    func misspelling(among recipients: [String], _ directory: Directory?) -> String? {
-        for target in recipients.compactMap({ ChatTarget($0) }) {
-            guard let kind = storedKind(of: target.name, directory), kind != target.kind else {
-                continue
+    /// Why a recipient would get no message: it names a stored target with another kind, or no target.
+    /// An unknown target passes if it is among `stored`, or may be another gateway's file.
+    func misspelling(
+        among recipients: [String], stored: [String] = [], _ directory: Directory?
+    ) -> String? {
+        for recipient in recipients {
+            guard let target = ChatTarget(recipient), !hasFile(target.name) else { continue }
+            if let kind = storedKind(of: target.name, directory) {
+                guard kind != target.kind else { continue }
+                return
+                    "\(target.name) is no \(target.kind.slug) target: write \(kind.slug):\(target.name)"
+            } else if isOnlyGateway, files != nil, !stored.contains(recipient) {
+                return Self.missingReason(target.name, kind: target.kind)
             }
-            return
-                "\(target.name) is no \(target.kind.slug) target: write \(kind.slug):\(target.name)"
         }
         return nil
     }
