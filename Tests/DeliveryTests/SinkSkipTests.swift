@@ -203,7 +203,7 @@ import Testing
         #expect(request?.filter.resources == resources)
     }
 
-    @Test func `a compaction notifies of the readers that it overtakes, and of no others`() {
+    @Test func `older rules notify of the readers that have not finished a compacted segment`() {
         var bench: SinkBench = bench(skipping: [12])
         for number in 0..<25 {
             let row = SubscriptionRow(
@@ -282,6 +282,7 @@ import Testing
         }
         let changes: [DirectoryChange] = [
             .mail(.reports(reports + [.compactionPassed(sequences)])),
+            .mail(.reports([.revisionsLost([AffectedReader(id, at: .zero, recordedAt: .absent)])])),
             .changeSink(id, .update(update)), .changeSink(id, .resume(from: Sequence(30))),
             .changeSink(id, .resend(sequences)), .changeSink(id, .dismiss(sequences)),
         ]

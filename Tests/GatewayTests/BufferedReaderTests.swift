@@ -8,9 +8,7 @@ import Testing
 struct BufferedReaderTests {
     private struct Unexpected: Error {}
 
-    private static let targets = [
-        "/v1/scripts", "/v1/compactions/warnings", "/v1/export?format=tar",
-    ]
+    private static let targets = ["/v1/scripts", "/v1/compactions", "/v1/export?format=tar"]
 
     private func refusal(of target: String, after input: ReadInput) throws -> TestAnswer {
         var gateway = TestGateway()

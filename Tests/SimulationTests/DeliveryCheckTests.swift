@@ -20,7 +20,7 @@ private struct SinkScene {
         check.events = (0..<10).map {
             DeliveryCheck.Event(application: $0.isMultiple(of: 2) ? "planox2" : "other")
         }
-        check.apply(.createSubscription(row), now: now)
+        check.apply(.createSubscription(row), at: LogIndex(1))
         try check.compare(row, compactedFrom: nil)
     }
 
@@ -77,7 +77,7 @@ struct DeliveryCheckTests {
         try resent.send([0])
         try resent.move(to: 1)
         dismissed.check.apply(
-            .changeSink(scene.row.id, .dismiss(Sequence(0)..<Sequence(1))), now: scene.now)
+            .changeSink(scene.row.id, .dismiss(Sequence(0)..<Sequence(1))), at: LogIndex(2))
         try dismissed.move(to: 1)
     }
 
@@ -101,18 +101,23 @@ struct DeliveryCheckTests {
         var scene = try SinkScene()
         try scene.send([0, 1, 2])
         try scene.move(to: 3)
-        scene.check.apply(.changeSink(scene.row.id, .resume(from: Sequence(1))), now: scene.now)
+        scene.check.apply(.changeSink(scene.row.id, .resume(from: Sequence(1))), at: LogIndex(2))
         try scene.move(to: 1)
         #expect(throws: Violation.self) { try scene.move(to: 3) }
     }
 
     @Test func `a compaction that overtakes a sink needs a notification`() throws {
         var scene = try SinkScene()
-        scene.seconds += 10
-        scene.check.events[0].compactedAt = scene.now
+        scene.check.events[0].compactedBy = LogIndex(2)
         #expect(throws: Violation.self) { try scene.move(to: 1) }
         #expect(throws: Violation.self) { try scene.move(to: 1, compactedFrom: Sequence(1)) }
         try scene.move(to: 1, compactedFrom: .zero)
+    }
+
+    @Test func `no notification excuses what latest took from a sink`() throws {
+        var scene = try SinkScene()
+        (scene.check.events[0].compactedBy, scene.check.events[0].wasOutdated) = (LogIndex(2), true)
+        #expect(throws: Violation.self) { try scene.move(to: 1, compactedFrom: .zero) }
     }
 
     @Test func `an erased event is not sent once every gateway can know of it`() throws {

@@ -92,6 +92,10 @@ struct DoctorTests {
         #""member":"learner","invited":true,"reachable":false,"incarnation":null,"#
     private static let hostWithoutSettings: String = #""clients":{"hosts":[{"node":2,"setup":{}}]}"#
 
+    private static func run(_ members: String) -> (String, String, String) {
+        root(#""compaction":{"run":{\#(members)}}"#)
+    }
+
     /// The members of the second node, of the others, and of the root that show a kind of trouble.
     private static func trouble(_ kind: FindingKind) -> (String, String, String) {
         switch kind {
@@ -137,8 +141,8 @@ struct DoctorTests {
         case .backupMissing: root(#""backups":{},"retention":{"oldest_event":{"sequence":1}}"#)
         case .backupFailed: backup(#""failure":"full""#)
         case .backupLate: backup(#""late_at":"2026-12-03T00:00:00.000000Z""#)
-        case .compactionFailed:
-            root(#""compaction":{"run":{"policy":"latest","state":"no-majority","segments":3}}"#)
+        case .compactionFailed: run(#""policy":"latest","state":"no-majority","segments":3"#)
+        case .compactionHeldUp: run(#""waited_for":[{"unread_since":"2026-12-01T19:00:00Z"}]"#)
         case .retentionSuspended: root(#""retention":{"suspended_by":"restore"}"#)
         case .erasuresPending: root(#""erasures_wait_since":"2026-12-21T19:00:00.000000Z""#)
         case .mailFailing: root(#""last_mail_error":"the mail server refused the login""#)

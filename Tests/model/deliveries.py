@@ -192,6 +192,9 @@ def check_skips(world, sink: Sink) -> None:
 def check_compactions_reported(world, sink: Sink) -> None:
     removed = undelivered(world, sink, "compacted") | undelivered(world, sink, "expired")
     revisions = {sequence for sequence in removed if world.model.log[sequence].content}
+    entries = (world.model.log[sequence] for sequence in sorted(revisions))
+    outdated = [entry.sequence for entry in entries if not entry.was_removed_by_age]
+    expect(outdated, [], "latest removes a revision that a sink has yet to get", "delivered")
     lost = revisions - sequences_of(skipped_ranges(world, sink))
     if not lost:
         return

@@ -38,6 +38,7 @@ import subscriptions
 import tables
 import targets
 import tour
+import waiting
 import writes
 from hypothesis import assume
 from hypothesis import strategies as st
@@ -64,6 +65,8 @@ OPERATIONS = {
     reads.abandon_reads: 1,
     retention.seal: 4,
     retention.compact: 4,
+    waiting.compact_after_reading: 2,
+    waiting.move_reader_during_run: 2,
     stops.stop_compaction: 2,
     stops.check_past_runs: 2,
     retention.change_setting: 2,

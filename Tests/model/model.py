@@ -282,14 +282,14 @@ class Model:
             self.erased_owners.setdefault(unique_id, entry.owner)
 
     def removable(self, policy, now, periods=None):
-        """Maps the sequences that a compaction at `now` changes to their new state."""
+        """Maps the sequences that a compaction at `now` changes to their new state, if all readers have them."""
         kind, _, days = policy.partition(":")
         if kind == "expire":
             return self.expirable(int(days), now, periods or {})
-        found = {}
+        found, bound = {}, now - int(days or 0) * times.DAY
         for unique_id, revisions in self.events.items():
             if not self.is_held(unique_id):
-                gone = older_than(revisions, now - int(days) * times.DAY) if days else superseded(revisions, now)
+                gone = superseded(revisions, bound) if kind == "latest" else older_than(revisions, bound)
                 found |= {entry.sequence: "compacted" for entry in gone if entry.state == "live"}
         return found
 

@@ -213,7 +213,7 @@ PARAMETERS = {
     },
     "/v1/compactions": {"limit": number((1, 2, 100), 1, 1000), "before": SEQUENCE},
     "/v1/compactions/warnings": {
-        "policy": any_of("latest", "expire:30", "newer-than:0", "é", "x" * 256),
+        "policy": any_of("latest", "latest:30", "expire:30", "newer-than:0", "é", "x" * 256),
         "rewritten_bytes": SEQUENCE,
         "freed_bytes": SEQUENCE,
         "counted": FLAG,

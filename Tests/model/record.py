@@ -40,6 +40,7 @@ ANSWERS = (
 READERS = (
     *("reset back", "reset forward", "reset by time", "stale generation", "acknowledged before the next page"),
     *("subscription named", "sink named", "reader not named", "run stopped", "removals listed"),
+    *("subscription waited for", "sink waited for", "removed once read", "moved during a run"),
 )
 
 

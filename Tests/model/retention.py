@@ -13,7 +13,7 @@ from rows import compare_rows, select
 from violations import Violation, brief, expect, expect_status
 from world import quote
 
-POLICIES = ("latest", "newer-than:1", "newer-than:2", "expire:1", "expire:3")
+POLICIES = ("latest", "latest:1", "newer-than:1", "newer-than:2", "expire:1", "expire:3")
 PERIOD = times.DAY
 FINISHED = ("completed", "no-majority", "stopped", "cancelled")
 
@@ -104,7 +104,7 @@ def accept_changes(world, changes: dict[int, str], policy: str | None) -> None:
             problem: str = "a held revision is gone" if entry.unique_id in held else "a revision is lost"
             raise Violation("retained", problem, f"{entry.state} became {state}: {brief(entry.row)}")
         entry.state, entry.may_have_leaf = state, state == "expired" and entry.owner in model.periods
-        entry.was_removed_by_age = not {policy, scheduled_policy(world)} <= {None, "latest"}
+        entry.was_removed_by_age = any(name and not losses.waits(name) for name in (policy, scheduled_policy(world)))
     for state in sorted(set(changes.values())):
         world.note(f"{state}: {[sequence for sequence, new in changes.items() if new == state]}")
     kinds = {name: {entry.state == "expired" for entry in model.events[name]} for name in model.events}
@@ -148,10 +148,9 @@ def compact(world, policy=None):
     await_erasures(world)
     compare_log(world)
     epoch = world.epoch()
-    due = model.removable(policy, world.clock.latest() + 1)
-    start, live, unread = model.end, model.live(), losses.unread(world)
+    start, live = model.end, model.live()
+    readers = losses.Readers(world, policy, model.removable(policy, world.clock.latest() + 1))
     preview = json.loads(world.command("compact", "--policy", policy, "--dry-run", "--json").stdout)
-    still_unread = losses.unread(world)
     done = world.command("compact", "--policy", policy, "--wait", "--json", codes=(0, 1))
     if done.returncode == 1:
         # The command was sent again, and met its own run.
@@ -159,14 +158,15 @@ def compact(world, policy=None):
         settle(world)
     gone = compare_log(world, policy)
     world.record.checked.add("previews")
-    check_removed(world, due, "a compaction keeps what its policy removes")
+    check_removed(world, readers.due, "a compaction keeps what its policy removes")
     if world.epoch() == epoch:
         for state in ("compacted", "expired"):
             count = sum(entry.state == state for entry in gone)
             expect(json.loads(done.stdout)[f"events_{state}"], count, "a compaction miscounts", "truthful")
-    check_preview(preview["events_gone"], gone, "a compaction differs from its dry run")
     lost = [entry for entry in live if entry.state != "live"]
-    losses.check_readers(world, preview["readers"], unread, still_unread, lost)
+    waited_for = json.loads(done.stdout).get("waited_for", []) if world.epoch() == epoch else None
+    if readers.check(preview, waited_for, lost):
+        check_preview(preview["events_gone"], gone, "a compaction differs from its dry run")
     past_runs.check_counts(world, start, lost)
     check_status(world)
 
@@ -190,15 +190,13 @@ def apply_setting(world, policy: str | None, periods: dict[str, int]) -> None:
     world.clock.catch_up()
     await_erasures(world)
     compare_log(world)
-    due: dict[int, str] = {}
     if policy:
-        due = model.removable(policy, world.clock.latest() + 1, periods)
+        readers = losses.Readers(world, policy, model.removable(policy, world.clock.latest() + 1, periods))
         command: list[str] = ["retention", "set", "--policy", policy]
         for slug in {**model.periods, **periods}:
             command += ["--period", f"{slug}:{periods.get(slug, 'none')}"]
-        start, live, unread = model.end, model.live(), losses.unread(world)
+        start, live = model.end, model.live()
         preview = json.loads(world.command(*command, "--json").stdout)
-        still_unread = losses.unread(world)
         expect(compare_log(world), [], "the preview of a setting removes revisions", "previews")
         states: list[str] = [entry.state for entry in model.log]
         previous = world.status()["compaction"]["run"]
@@ -213,12 +211,12 @@ def apply_setting(world, policy: str | None, periods: dict[str, int]) -> None:
     model.retention, model.periods, model.is_retention_suspended = policy, periods, False
     world.sync()
     compare_log(world)
-    check_removed(world, due, "the first run of a setting keeps what its policy removes")
     if policy:
+        check_removed(world, readers.due, "the first run of a setting keeps what its policy removes")
         changed: list[Entry] = [entry for entry, state in zip(model.log, states) if entry.state != state]
-        check_preview(preview["events_gone"], changed, "the preview of a setting miscounts")
         lost = [entry for entry in live if entry.state != "live"]
-        losses.check_readers(world, preview["readers"], unread, still_unread, lost)
+        if readers.check(preview, None, lost):
+            check_preview(preview["events_gone"], changed, "the preview of a setting miscounts")
         past_runs.check_counts(world, start, lost)
     check_status(world)
 
@@ -260,16 +258,20 @@ def pass_day(world) -> None:
         await_erasures(world)
     compare_log(world)
     previous_bound: str | None = settle(world)["retention"]["time_bound"] if schedule else None
+    readers = losses.unread(world)
     world.note("25 hours pass")
     world.clock.catch_up()
     world.clock.advance(PERIOD + times.HOUR)
     if schedule:
-        check_schedule(world, schedule, previous_bound)
+        check_schedule(world, schedule, previous_bound, readers)
 
 
-def check_schedule(world, schedule, previous_bound):
+def check_schedule(world, schedule, previous_bound, readers: list[losses.Unread]):
+    """`readers` are as they were before the run."""
     world.record.checked.add("retained")
-    compare_log(world)
+    lost = compare_log(world)
+    if losses.waits(schedule):
+        losses.check_spared(lost, losses.unread(world))
     moment = world.clock.now() - PERIOD
     if previous_bound and len(world.cluster.nodes) == 1:
         # A single node advances two periods at most, as after the restore of an old backup.
@@ -277,7 +279,8 @@ def check_schedule(world, schedule, previous_bound):
         bound = times.parse(settle(world)["retention"]["time_bound"])
         expect(bound <= limit, True, "a scheduled run advances more than two periods", "retained")
         moment = min(moment, limit + int(schedule.split(":")[1]) * times.DAY)
-    overdue = list(world.model.removable(schedule, moment, world.model.periods))
+    removable = world.model.removable(schedule, moment, world.model.periods)
+    overdue = list(losses.without_spared(schedule, removable, readers))
     expect(overdue, [], "revisions outlive the scheduled policy", "retained")
     check_status(world)
 

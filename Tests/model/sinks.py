@@ -128,11 +128,15 @@ def resume_sink_from(world) -> None:
 
 def resume_from(world, sink: Sink, start: int) -> None:
     """Back, so that events have to come again, or ahead, so that the gap has to be listed."""
+    rewind(world, sink, start)
+    excuse_compacted(world, sink, start)
+
+
+def rewind(world, sink: Sink, start: int) -> None:
     sink.rewinds.append((start, len(world.receiver.deliveries(sink.path))))
     change(world, sink, "resume", {"from": start})
     sink.paused, sink.position, sink.resend = False, min(sink.position, start), (frozenset(), 0)
     sink.skipped = {sequence for sequence in sink.skipped if sequence < start}
-    excuse_compacted(world, sink, start)
     allow_disorder(world, sink)
 
 

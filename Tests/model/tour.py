@@ -16,6 +16,7 @@ import subscriptions
 import tables
 import times
 import values
+import waiting
 import writes
 from model import APPLICATIONS, CaseHold, Entry
 from violations import Violation, expect, expect_status
@@ -73,13 +74,15 @@ def start_late_and_revise(world: World) -> None:
 
 
 def compact_superseded(world: World) -> None:
-    """A subscription and a paused sink have read nothing. The readers of the tables lose nothing."""
+    """A subscription and a paused sink have read nothing, then catch up, and then move during runs."""
     subscriptions.create_subscription(world, {"from": 0})
     sinks.create_sink(world, {"from": world.model.end})
     sinks.pause_or_resume_sink(world)
     revise(world, post_run(world, slug=other_application(world)))
     revise(world, post_run(world))
-    retention.compact(world, "latest")
+    waiting.compact_after_reading(world, "latest")
+    for prepare in (waiting.subscribe, waiting.reset, waiting.rewind_and_pause):
+        waiting.move_reader_during_run(world, prepare)
 
 
 def reset_and_stop(world: World) -> None:
@@ -98,7 +101,7 @@ def reset_and_stop(world: World) -> None:
 
 
 def erase_unseen_revision(world: World) -> None:
-    """The subscription has a first revision, and never gets the second."""
+    """The subscription has a first revision, and the event is erased before it gets the second."""
     plain, revised = post_known_runs(world, *[values.USUAL_START] * 2)
     revise(world, revised)
     retention.compact(world, "latest")

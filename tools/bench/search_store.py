@@ -77,7 +77,7 @@ class Store:
             self._run(program, "init", "node", *genesis, "--node", str(node), "--data", f"node-{node}")
 
     def _run(self, *command: str) -> None:
-        done = subprocess.run(command, cwd=self.directory, capture_output=True, text=True, check=False)
+        done = subprocess.run(command, cwd=self.directory, input="", capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise Failure(f"daybook {command[1]}: {done.stderr[-300:]}")
 

@@ -156,6 +156,7 @@ package enum StatusCommand {
             parts.append(
                 "compaction \(run.state) (policy \(run.policy)): \(run.doneSegments) of "
                     + Counted.text(run.segments, "segment"))
+            parts += run.waitedFor.map { "it waited for \($0.title)" }
         }
         if log.pendingErasures > 0 {
             parts.append(

@@ -12,17 +12,19 @@ package enum CompactCommand {
             words: ["compact"],
             summary: "remove the revisions that a retention policy does not keep",
             details: """
-                Compacts everything recorded so far, on all nodes. A removed revision leaves a
-                stub, so a repeated post is still recognized as a duplicate. expire:DAYS removes
-                the stubs too and frees their space; a repeated post is then recorded as new.
+                Compacts everything recorded so far, on all nodes. latest removes outdated revisions
+                that every sink and subscription has read; latest:DAYS also keeps what --as-of
+                needs for the last DAYS days. A removed revision leaves a stub, so a repeated post
+                is still recognized as a duplicate. expire:DAYS removes the stubs too and frees
+                their space; a repeated post is then recorded as new.
                 drop-damaged gives up the damaged entries of which no node has a good copy.
-                At a terminal, each policy but latest first shows what it would remove, and asks.
+                If standard input is a terminal, it first shows what it would remove, and asks.
                 Requires an administrator token.
                 """,
             flags: Flag.connection + [
                 .value(
                     "policy", "POLICY",
-                    "latest (default), newer-than:DAYS, expire:DAYS or drop-damaged"),
+                    "latest (default), latest:DAYS, newer-than:DAYS, expire:DAYS or drop-damaged"),
                 .toggle("dry-run", "show what would be removed, and change nothing"), .waitForNodes,
                 Flag.toggle("confirm", "do not ask at a terminal").withoutVariable, .json,
             ],
@@ -48,15 +50,11 @@ package enum CompactCommand {
             return .done
         }
         if kind == .dropDamaged { try requireAllNodes(client) }
-        var warnings = ""
-        if kind != .latest, isInteractive(arguments) {
+        if StandardStream.input.isTerminal, !arguments.isSet("confirm") {
             try confirm(policy, client)
-        } else {
-            warnings = CompactionPreview.warnings(policy: policy, client)
         }
         let answer = try JSONAnswer(
             try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
-        StandardStream.error.write(warnings)
         let run = answer.text("run", answer.document.root)
         guard arguments.isSet("wait") else {
             StandardStream.output.write(
@@ -81,17 +79,12 @@ package enum CompactCommand {
         return summary.state == "completed" && summary.damage == nil ? .done : .refused
     }
 
-    private static func isInteractive(_ arguments: Arguments) -> Bool {
-        StandardStream.input.isTerminal && StandardStream.output.isTerminal
-            && StandardStream.error.isTerminal && !arguments.isSet("json")
-            && !arguments.isSet("confirm")
-    }
-
+    /// The preview goes where the question does, because standard output may be a pipe or JSON.
     private static func confirm(_ policy: String, _ client: HTTPClient) throws {
         let total: EstimateSum
         do {
             total = try CompactionPreview.fetch(policy: policy, client)
-            StandardStream.output.write(
+            StandardStream.error.write(
                 total.drop.text + CompactionPreview.summary(total, policy: policy, client))
         } catch let failure as CommandFailure {
             throw CommandFailure(
@@ -148,6 +141,7 @@ struct RunSummary {
     private var effect: CompactionEffectView?
     /// The figures that `compaction list` shows.
     private var logged: RemovedView = .init()
+    private var waitedFor: [ReaderLossView] = []
     /// A sentence for each node that took no part because of its clock.
     private var withheld: [String] = []
     private let files: CheckedNodes
@@ -162,7 +156,7 @@ struct RunSummary {
         let obstacles = CompactionObstacles(status: cluster.view)
         (damage, roomNeeds) = (obstacles.damageWarning ?? earlierDamage, obstacles.roomNeeds)
         if let found = cluster.view.compaction?.run, found.id == UInt64(run) {
-            logged = found.removed
+            (logged, waitedFor) = (found.removed, found.waitedFor)
         }
         for node in cluster.view.nodes {
             let part = node.storage.compaction
@@ -219,7 +213,12 @@ struct RunSummary {
             "compaction \(state) (policy \(policy)): \(Counted.text(segments, "segment")), "
                 + "\(removed)\(EffectText.wholeEvents(effect, policy: policy)), \(erased) erased\(sizes)"
         )
+        let spared =
+            "kept \(Counted.text(logged.spared, "outdated revision")) for readers that were behind; "
+            + "a later compaction removes what they have read by then"
         return "\(counts)\n\(effectLines(advice))"
+            + EffectText.lines(
+                [logged.spared > 0 ? spared : ""] + EffectText.waits("waited", for: waitedFor))
             + files.warnings(mayHave: "its old files")
             + reasons.map { Printable.text($0) + "\n" }.joined()
             + (state == "no-majority" && (reasons.isEmpty || policy == "drop-damaged")
@@ -255,6 +254,11 @@ struct RunSummary {
         if let effect {
             object.name("effect", to: &line)
             effect.appendJSON(to: &line)
+        }
+        if logged.spared > 0 {
+            object.member("revisions_spared", logged.spared, to: &line)
+            object.name("waited_for", to: &line)
+            waitedFor.appendJSON(to: &line)
         }
         files.append(&object, to: &line)
         if !reasons.isEmpty {

@@ -51,46 +51,19 @@ enum CompactionPreview {
 
     /// Writes to standard error what the figures do not show.
     static func warn(policy: String, after preview: EstimateSum, _ client: HTTPClient) {
-        StandardStream.error.write(warnings(policy: policy, after: preview, client))
-    }
-
-    /// The lines of `warn`, for a command that prints them only if its request is accepted.
-    static func warnings(policy: String, after preview: EstimateSum? = nil, _ client: HTTPClient)
-        -> String
-    {
-        let isDryRun = preview != nil
         let target =
-            "/v1/compactions/warnings?policy=\(PercentEncoding.encode(policy))"
-            + (preview?.readers == nil ? "" : "&counted=true")
-        var warnings: [String] = []
+            "/v1/compactions/warnings?counted=true&policy=\(PercentEncoding.encode(policy))"
+        var warnings: [String]
         do throws(CommandFailure) {
             let response = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
             let root = response.document.root
-            for note in response.texts("notes", root) where isDryRun {
-                Warnings.print("note: \(note)")
-            }
-            warnings =
-                (isDryRun ? response.texts("warnings", root) : [])
-                + response.texts("lagging_readers", root)
-            if !isDryRun, !warnings.isEmpty {
-                warnings.append(
-                    "a preview, such as `daybook compact --dry-run`, says which of these readers lose any"
-                )
-            }
+            for note in response.texts("notes", root) { Warnings.print("note: \(note)") }
+            warnings = response.texts("warnings", root) + response.texts("lagging_readers", root)
         } catch {
-            // An older gateway lacks the route.
-            if isDryRun, let order = CompactionOrder(policy, sealsFirst: false),
-                let status = try? ClusterView(asking: client)
-            {
-                warnings = CompactionObstacles(status: status).dryRunWarnings(for: order.policy)
-            }
-            warnings.append(
-                "sinks and subscriptions could not be listed: any that lag would miss any unread revisions "
-                    + "that this compaction removes")
+            warnings = ["the server's warnings about this policy could not be read: \(error)"]
         }
-        return (warnings + (preview?.lossWarnings ?? [])).map {
-            "warning: \(Printable.text($0))\n"
-        }.joined()
+        StandardStream.error.write(
+            EffectText.lines((warnings + preview.lossWarnings).map { "warning: \($0)" }))
     }
 }
 
@@ -109,6 +82,8 @@ struct EstimateSum {
     private(set) var effect: CompactionEffectView?
     /// The readers that would lose something; nil unless every page has counted them.
     private(set) var readers: [ReaderLossView]? = []
+    /// The readers for which revisions would be spared.
+    private var waitsFor: [ReaderLossView] = []
     /// The open incidents that would lose their runs.
     private var incidents: UInt64 = 0
     private(set) var before: UInt64 = 0
@@ -126,10 +101,11 @@ struct EstimateSum {
         drop.add(answer)
         incidents = incidents.saturatingAdd(
             UInt64(answer.text("incidents_affected", answer.document.root)) ?? 0)
-        add(
-            readers: answer.member("readers", answer.document.root).flatMap {
-                .read($0, in: answer)
-            })
+        let page: (StaticString) -> [ReaderLossView]? = { name in
+            answer.member(name, answer.document.root).flatMap { .read($0, in: answer) }
+        }
+        readers = readers.flatMap { earlier in page("readers").map { Self.sum(earlier + $0) } }
+        waitsFor = Self.sum(waitsFor + (page("waits_for") ?? []))
         if let node = answer.member("effect", answer.document.root),
             let page = CompactionEffectView.read(node, in: answer)
         {
@@ -156,12 +132,9 @@ struct EstimateSum {
         }
     }
 
-    private mutating func add(readers page: [ReaderLossView]?) {
-        guard let page, let earlier = readers else { return readers = nil }
-        let groups = Dictionary(grouping: earlier + page) {
-            "\($0.kind) \($0.application) \($0.name)"
-        }
-        readers = groups.sorted { $0.key < $1.key }.map { _, parts in
+    /// One element for each reader.
+    private static func sum(_ pages: [ReaderLossView]) -> [ReaderLossView] {
+        Dictionary(grouping: pages, by: \.title).sorted { $0.key < $1.key }.map { _, parts in
             var sum = parts[0]
             sum.revisions = parts.reduce(0) { $0.saturatingAdd($1.revisions) }
             sum.isExact = parts.allSatisfy(\.isExact)
@@ -179,8 +152,7 @@ struct EstimateSum {
 
     private var readerWarnings: [String] {
         (readers ?? []).map { reader in
-            "\(reader.kind) \(reader.name)\(reader.application.isEmpty ? "" : " of \(reader.application)"): "
-                + "it \(reader.isExact ? "will miss" : "may miss up to") "
+            "\(reader.title): it \(reader.isExact ? "will miss" : "may miss up to") "
                 + "\(Counted.text(reader.revisions, "unread revision")) that this compaction removes"
         }
     }
@@ -215,14 +187,17 @@ struct EstimateSum {
         }
         return counts + EffectText.lines(gone == 0 ? [advice.ifNothingGoes] : [])
             + EffectText.directory(effect, freed: freed, isPreview: true, advice)
+            + EffectText.lines(EffectText.waits("would wait", for: waitsFor))
     }
 
     func json(_ policy: String) -> String {
         var member = effect.map { ",\"effect\":" + String(decoding: $0.json, as: UTF8.self) } ?? ""
-        if let readers {
+        for case (let name, let views?) in [
+            ("readers", readers), ("waits_for", waitsFor.isEmpty ? nil : waitsFor),
+        ] {
             var list: [UInt8] = []
-            readers.appendJSON(to: &list)
-            member += ",\"readers\":" + String(decoding: list, as: UTF8.self)
+            views.appendJSON(to: &list)
+            member += ",\"\(name)\":" + String(decoding: list, as: UTF8.self)
         }
         if incidents > 0 { member += ",\"incidents_affected\":\(incidents)" }
         return

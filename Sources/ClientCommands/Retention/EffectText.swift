@@ -46,6 +46,13 @@ enum EffectText {
         freed.map { $0.total <= 0 } == true ? [advice.ifLarger] : []
     }
 
+    /// A sentence for each reader for which `latest` spares revisions.
+    static func waits(_ verb: String, for readers: [ReaderLossView]) -> [String] {
+        readers.map {
+            "\(verb) for \($0.title): \(Counted.text($0.revisions, "outdated revision stays", "outdated revisions stay")) until it has read on"
+        }
+    }
+
     static func lines(_ sentences: [String]) -> String {
         sentences.filter { !$0.isEmpty }.map { Printable.text($0) + "\n" }.joined()
     }

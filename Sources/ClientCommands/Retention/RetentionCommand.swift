@@ -22,7 +22,8 @@ package enum RetentionCommand {
                 POLICY is one of:
                   expire:DAYS       remove what was recorded more than DAYS days ago, and free its space
                   newer-than:DAYS   the same, but keep the unique_ids; frees little space
-                  latest            keep all events, but remove their earlier revisions
+                  latest            keep all events, but remove earlier revisions that all readers have read
+                  latest:DAYS       the same, but keep what --as-of needs for the last DAYS days
 
                 With --confirm the removal begins at once, and cannot be undone. Flags that you leave
                 out keep their values. This overrides a server's --compact-every and --compact-policy.
@@ -78,7 +79,6 @@ package enum RetentionCommand {
             CompactionPreview.warn(policy: wanted.policy, after: total, client)
             return .done
         }
-        let warnings = CompactionPreview.warnings(policy: wanted.policy, client)
         let earlier: [String] = runWarnings(try? ClusterView(asking: client))
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
@@ -90,7 +90,7 @@ package enum RetentionCommand {
             arguments.isSet("json")
                 ? String(decoding: response, as: UTF8.self) + "\n"
                 : Printable.text("retention is set: \(wanted.text)") + "\n")
-        for warning in [warnings] + earlier { StandardStream.error.write(warning) }
+        for warning in earlier { StandardStream.error.write(warning) }
         return .done
     }
 

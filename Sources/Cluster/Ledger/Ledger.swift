@@ -378,6 +378,11 @@ package struct Ledger {
             throw .malformed(header.index, offset: start)
         }
         changes.append(applied)
+        if case .directory(let change) = change, let first = change.readerStart,
+            rules.version.compactsAroundReaders
+        {
+            retention.startReader(at: first)
+        }
         if case .directory(.setClock) = change { correctAlerts(after: reading) }
         if case .directory(.mail(.rules)) = command.change {
             replacedAlertRules(alertRules, at: header.timestamp)

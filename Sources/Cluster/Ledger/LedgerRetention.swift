@@ -154,6 +154,9 @@ extension Ledger {
             guard retention.done(index, outputs: outputs) else { return }
             baseline = next
             if step.isStepOfRun { retention.account?.add(removed, at: index) }
+            if let removed, removed.spared == 0, !removed.readers.isEmpty {
+                derive([.reports([.revisionsLost(removed.readers)])], at: header.timestamp)
+            }
             if let lastRecord { noteRestart(in: lastRecord, of: entry, step: index) }
             // Removal records may be among the lost entries.
             if step.dropsDamaged, outputs != step.inputs { restartBaseline(.dropDamaged) }

@@ -7,6 +7,7 @@ package import Records
 // - at most one compaction is open; a change of what it would make voids it until it is done. One
 //   with an erasure bound depends only on entries before that, so nothing voids it. No erasure voids
 //   one that spares erasures
+// - from rules 9 on, a reader that is created or moved below the cut voids a run's step until it is done
 // - a run goes over the segments in their order, from the first
 // - a unique_id is held or erased, never both; an erased one stays closed for ever
 // - hidden events are those of erased unique_ids and erased administrative records, in ascending order
@@ -315,6 +316,12 @@ package struct Retention: Equatable, Sendable {
         if let open, !open.isDone, open.compaction.erasureBound == nil { self.open = nil }
     }
 
+    /// Cancels the run's unfinished step, which did not know that a reader needs the events from `start` on.
+    mutating func startReader(at start: Sequence) {
+        guard let step = open, step.compaction.isStepOfRun, !step.isDone else { return }
+        if start < step.compaction.cut { open = nil }
+    }
+
     // MARK: - Applying compactions
 
     /// Why the compaction of an entry is void where it stands in the log; nil when it opens.
@@ -347,7 +354,8 @@ package struct Retention: Equatable, Sendable {
     ) {
         guard objection(to: compaction) == nil, compaction.erasureBound == nil || rules >= .v4,
             !compaction.isPartial && !compaction.sparesErasures || rules >= .v5,
-            !compaction.shortensDigests || rules >= .v6
+            !compaction.shortensDigests || rules >= .v6,
+            compaction.unread.isEmpty || rules.compactsAroundReaders
         else { return }
         open = makeStep(
             compaction, at: header.index, time: header.timestamp, end: header.firstSequence,

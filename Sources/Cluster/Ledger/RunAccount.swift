@@ -14,6 +14,8 @@ package struct RunAccount: Equatable, Sendable {
     var lastStep: LogIndex = .zero
     var isEndRecorded: Bool = false
 
+    /// The readers that it keeps of those that `latest` waited for: the ones that are furthest behind.
+    private static let readerLimit: Int = 20
     private static let tag: UInt8 = StateSection.runAccount.rawValue
 
     /// Adds a step that is done.
@@ -23,6 +25,9 @@ package struct RunAccount: Equatable, Sendable {
         removed = RemovedAmount(
             revisions: sum.revisions &+ step.revisions,
             freedBytes: sum.freedBytes &+ step.freedBytes)
+        removed?.spared = sum.spared &+ step.spared
+        let awaited = AffectedReader.sum(sum.readers + (step.spared > 0 ? step.readers : []))
+        removed?.readers = Array(awaited.prefix(Self.readerLimit))
     }
 
     /// nil if the state table has no such section.

@@ -3,7 +3,7 @@ package import Records
 extension CompactionOrder {
     /// The time bound of a run that begins at `time`: events recorded at or after it stay.
     package func timeBound(at time: Timestamp) -> Timestamp {
-        policy.isByAge
+        hasPeriod
             ? time.advanced(byMicroseconds: -Int(keptMicroseconds)) : Timestamp(microseconds: .max)
     }
 }
@@ -26,11 +26,12 @@ extension Ledger {
             last = last.next
             state.sealed(at: last, before: nextSequence)
         }
-        let compaction = Compaction(
+        var compaction = Compaction(
             inputs: [], cut: run.cut, policy: run.policy.rawValue, policyVersion: state.version,
             timeBound: run.timeBound, generation: 1,
             expiry: ExpiryStep(applications: order.applications.map { $0.bound(at: time) }),
             shortensDigests: rules.version >= .v6)
+        compaction.unread = unreadRanges(sparedBy: run)
         let step: OpenCompaction = state.makeStep(
             compaction, at: last.next, time: time, end: nextSequence, users: directory.subjects,
             rules: rules.version)

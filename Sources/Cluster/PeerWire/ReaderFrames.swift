@@ -1,17 +1,21 @@
 import Bytes
 package import Records
 
-/// The unread revisions that a reader would lose on one page of a compaction's preview.
+/// The unread revisions that a reader would lose on one page of a compaction's preview, or that
+/// would be spared for it.
 package struct ReaderLoss: Equatable, Sendable {
     package let id: SubscriptionID
     package var revisions: UInt64
     /// False if revisions were counted that its conditions may not select.
     package let isExact: Bool
+    /// From `LogRules.v9` on.
+    package let isSpared: Bool
 
-    package init(id: SubscriptionID, revisions: UInt64, isExact: Bool) {
+    package init(id: SubscriptionID, revisions: UInt64, isExact: Bool, isSpared: Bool = false) {
         self.id = id
         self.revisions = revisions
-        self.isExact = isExact
+        self.isExact = isExact || isSpared
+        self.isSpared = isSpared
     }
 
     static func list(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) -> [Self]
@@ -20,7 +24,10 @@ package struct ReaderLoss: Equatable, Sendable {
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let id = SubscriptionID(try cursor.integer(bytes))
             let revisions: UInt64 = try cursor.integer(bytes)
-            losses.append(ReaderLoss(id: id, revisions: revisions, isExact: try cursor.flag(bytes)))
+            let kind: UInt8 = try cursor.integer(bytes)
+            guard kind <= 2 else { throw ByteDefect(offset: cursor.offset - 1) }
+            losses.append(
+                ReaderLoss(id: id, revisions: revisions, isExact: kind == 1, isSpared: kind == 2))
         }
         return losses
     }
@@ -30,7 +37,7 @@ package struct ReaderLoss: Equatable, Sendable {
         for loss in losses {
             payload.append(littleEndian: loss.id.value)
             payload.append(littleEndian: loss.revisions)
-            payload.append(loss.isExact ? 1 : 0)
+            payload.append(loss.isSpared ? 2 : loss.isExact ? 1 : 0)
         }
     }
 }
@@ -41,10 +48,7 @@ extension ReaderScope {
         var scopes: [ReaderScope] = []
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let id = SubscriptionID(try cursor.integer(bytes))
-            var unread: [Range<Sequence>] = []
-            for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-                unread.append(try cursor.sequences(bytes))
-            }
+            let unread = try [Range<Sequence>](&cursor, bytes)
             var part = ByteCursor(try cursor.take(Int(try cursor.integer(bytes, as: UInt32.self))))
             let filter = part.remaining > 0 ? try EventFilter(ofSlice: &part, bytes) : nil
             try part.finish()
@@ -57,8 +61,7 @@ extension ReaderScope {
         payload.append(littleEndian: UInt32(scopes.count))
         for scope in scopes {
             payload.append(littleEndian: scope.id.value)
-            payload.append(littleEndian: UInt32(scope.unread.count))
-            for range in scope.unread { payload.append(sequences: range) }
+            scope.unread.append(to: &payload)
             var filter: [UInt8] = []
             scope.filter?.append(toSlice: &filter)
             payload.append(littleEndian: UInt32(filter.count))

@@ -8,7 +8,7 @@ package struct RetentionStatus: Equatable, Sendable {
         package enum Suspension: UInt8, Sendable {
             /// The setting comes from a backup, and has not been confirmed since.
             case restore = 1
-            /// The flags ask for `expire`, which the log's rules do not have yet.
+            /// The log's rules cannot carry out the policy yet.
             case upgrade = 2
         }
 

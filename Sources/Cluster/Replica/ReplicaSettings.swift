@@ -1,5 +1,6 @@
 package import Columns
 package import Consensus
+package import Ledger
 package import Maintenance
 package import Records
 package import SegmentLog
@@ -82,6 +83,11 @@ package struct ReplicaSettings: Sendable {
     package var clockDifferenceMicroseconds: Int64 = 300_000_000
     /// Runs that a leader begins by itself; nil: none.
     package var compactionSchedule: CompactionSchedule?
+    /// The revisions that a sink or subscription selects; nil if that is not known.
+    /// The driver supplies it, because conditions are parsed with the machine's time zones.
+    package var readerFilter: @Sendable (SubscriptionRow, Directory) -> EventFilter? = {
+        _, _ in nil
+    }
     /// Whether a leader reads the log in the background to name the oldest event in its status.
     package var findsOldestEvent = false
     /// Whether each turn verifies that the chores which it skips have nothing to do. On in debug builds.

@@ -80,7 +80,7 @@ package enum RetentionLines {
 
     package static func schedule(_ policy: String, seconds: UInt64) -> String {
         "\(policy) every \(DurationText.text(seconds: seconds))"
-            + (policy == "latest" ? " (removes earlier revisions, not old events)" : "")
+            + (policy.hasPrefix("latest") ? " (removes earlier revisions, not old events)" : "")
     }
 
     package static func list(_ periods: [String]) -> String {
@@ -104,7 +104,7 @@ package enum RetentionLines {
         case "restore":
             "retention is suspended since the restore; preview it with `daybook retention set`, "
                 + "and resume it with --confirm"
-        case "upgrade": "retention is suspended: expire needs `daybook upgrade finish`"
+        case "upgrade": "retention is suspended: its policy needs `daybook upgrade finish`"
         default: nil
         }
     }

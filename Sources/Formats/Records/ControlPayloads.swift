@@ -121,7 +121,7 @@ package struct Membership: Equatable, Sendable {
 package enum CompactionPolicy: UInt32, Sendable {
     /// Nothing.
     case erasures = 0
-    /// Revisions that have a later one before the cut.
+    /// Revisions that have a later one before the cut and the time bound, unless they are unread.
     case latest = 1
     /// Events that were recorded before the time bound.
     case newerThan = 2
@@ -130,7 +130,7 @@ package enum CompactionPolicy: UInt32, Sendable {
     /// Entries that no member can read any more. From `LogRules.v5` on, and in no schedule.
     case dropDamaged = 5
 
-    /// Whether the clock decides what goes.
+    /// Whether it removes events for their age.
     package var isByAge: Bool { self == .newerThan || self == .expire }
 
     package var slug: String {
@@ -182,6 +182,8 @@ package struct Compaction: Equatable, Sendable {
     package let sealCount: UInt64
     /// Present exactly with the policy `expire`.
     package let expiry: ExpiryStep?
+    /// Only with `latest`, from `LogRules.v9` on: the sequences that it spares, in ascending order.
+    package var unread: [Range<Sequence>] = []
 
     package var isBaseline: Bool { policy == Self.baselinePolicy }
     /// Whether the erasures before its bound are finished with it.
@@ -227,12 +229,14 @@ package struct Compaction: Equatable, Sendable {
         expiry = policy == CompactionPolicy.expire.rawValue ? try ExpiryStep(&cursor, bytes) : nil
         let hasFlags = cursor.remaining > 0
         let flags = hasFlags ? try cursor.integer(bytes, as: UInt8.self) : 0
-        guard !hasFlags || (1...3).contains(flags) else {
+        let allFlags: UInt8 = policy == CompactionPolicy.latest.rawValue ? 7 : 3
+        guard !hasFlags || (1...allFlags).contains(flags) else {
             throw ByteDefect(offset: cursor.offset - 1)
         }
         isPartial = isBounded && flags & 1 != 0
         sparesErasures = isCounted && flags & 1 != 0
         shortensDigests = flags & 2 != 0
+        if flags & 4 != 0 { unread = try [Range<Sequence>](&cursor, bytes) }
     }
 
     func append(to body: inout [UInt8]) {
@@ -243,12 +247,14 @@ package struct Compaction: Equatable, Sendable {
         body.append(littleEndian: generation)
         body.append(digests: inputs)
         if let erasureBound { body.append(littleEndian: erasureBound.value) }
-        let flags: UInt8 = (isPartial || sparesErasures ? 1 : 0) | (shortensDigests ? 2 : 0)
+        var flags: UInt8 = (isPartial || sparesErasures ? 1 : 0) | (shortensDigests ? 2 : 0)
+        if !unread.isEmpty { flags |= 4 }
         if expiry != nil || flags != 0 && erasureBound == nil || sealCount != UInt64(inputs.count) {
             body.append(littleEndian: sealCount)
         }
         expiry?.append(to: &body)
         if flags != 0 { body.append(flags) }
+        if !unread.isEmpty { unread.append(to: &body) }
     }
 }
 

@@ -36,7 +36,7 @@ package struct CompactionOrder: Equatable, Sendable {
     package static let endAction: String = "compactions/end"
 
     package let policy: CompactionPolicy
-    /// Events younger than this many microseconds at the command's time stay; 0 for `latest`.
+    /// Events younger than this many microseconds at the command's time stay; 0 for plain `latest`.
     package let keptMicroseconds: UInt64
     /// Whether the open segment is sealed first, so that the run reaches everything before it.
     package let sealsFirst: Bool
@@ -56,19 +56,18 @@ package struct CompactionOrder: Equatable, Sendable {
         self.sealsFirst = sealsFirst
     }
 
-    /// The order with a policy as people write it: `latest`, or `newer-than:DAYS` or
+    /// The order with a policy as people write it: `latest`, or `latest:DAYS`, `newer-than:DAYS` or
     /// `expire:DAYS` with 1 to 36500 days. nil for other texts.
     package init?(_ policy: String, sealsFirst: Bool) {
         if policy == "latest" {
             self.init(policy: .latest, sealsFirst: sealsFirst)
             return
         }
-        let byAge: CompactionPolicy = policy.hasPrefix("expire:") ? .expire : .newerThan
-        let prefix: String = byAge.slug + ":"
-        guard policy.hasPrefix(prefix), let days = UInt64(policy.dropFirst(prefix.count)),
-            (1...36_500).contains(days)
+        let kinds: [CompactionPolicy] = [.latest, .newerThan, .expire]
+        guard let kind = kinds.first(where: { policy.hasPrefix($0.slug + ":") }),
+            let days = UInt64(policy.dropFirst(kind.slug.count + 1)), (1...36_500).contains(days)
         else { return nil }
-        self.init(policy: byAge, keptMicroseconds: days * 86_400_000_000, sealsFirst: sealsFirst)
+        self.init(policy: kind, keptMicroseconds: days * 86_400_000_000, sealsFirst: sealsFirst)
     }
 
     /// The order of a run by hand, which may also be `drop-damaged`.

@@ -36,11 +36,19 @@ extension CompactionOrder {
     package static let applicationLimit: Int = 256
     package static let dayMicroseconds: UInt64 = 86_400_000_000
     /// The accepted policies, as error messages list them.
-    package static let policySyntax: String = "latest, newer-than:DAYS or expire:DAYS"
+    package static let policySyntax: String = "latest, latest:DAYS, newer-than:DAYS or expire:DAYS"
+
+    /// Whether the clock decides what goes.
+    package var hasPeriod: Bool { policy.isByAge || keptMicroseconds > 0 }
 
     /// The policy as people write it, without the periods of applications.
     package var policyText: String {
-        policy.isByAge ? "\(policy.slug):\(keptMicroseconds / Self.dayMicroseconds)" : policy.slug
+        hasPeriod ? "\(policy.slug):\(keptMicroseconds / Self.dayMicroseconds)" : policy.slug
+    }
+
+    /// Whether it is a `latest` that `rules` cannot carry out: they know no period, and spare nothing for readers.
+    package func needsUpgrade(from rules: LogRules, hasReaders: Bool) -> Bool {
+        policy == .latest && !rules.compactsAroundReaders && (hasPeriod || hasReaders)
     }
 
     /// Whether people may order it: applications are sorted, distinct, and keep nothing longer than

@@ -107,6 +107,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var endsRetriedStarts: Bool { self >= .v8 }
     /// A monitor's rule says whether somebody chose to count all its runs as one job.
     package var storesChosenGrouping: Bool { self >= .v9 }
+    /// `latest` spares unread revisions and may have a period, and each step counts what readers lose.
+    package var compactsAroundReaders: Bool { self >= .v9 }
 
     /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
     package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {

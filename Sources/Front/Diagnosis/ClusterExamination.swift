@@ -103,6 +103,7 @@ package struct ClusterExamination {
         findings += AlertingFindings.findings(self)
         findings += BackupFindings(self)?.findings ?? []
         lookAtCompaction()
+        findings += readersHoldingUpCompaction
         lookAtRetention()
         lookAtErasures()
         lookAtDeliveries()

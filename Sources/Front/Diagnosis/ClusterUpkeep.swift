@@ -201,7 +201,7 @@ extension ClusterExamination {
                         ? "." : ", with \(done) of \(Counted.text(all, "segment")) done."),
                 meaning:
                     "No event is lost, but the unfinished segments freed no disk space. Run it "
-                    + "again to see which nodes do not take part, and why.",
+                    + "again, with the policy in `daybook compaction list`, to see which nodes do not take part, and why.",
                 command: daybook("compact --policy \(policy) --wait")))
     }
 

@@ -59,7 +59,7 @@ package struct CompactionObstacles {
     package var isRetentionPaused: Bool {
         guard let policy = status.retention?.schedule.rule.policy else { return false }
         let order = CompactionOrder(policy, sealsFirst: false)
-        return order?.policy.isByAge == true && isLogAhead
+        return order?.hasPeriod == true && isLogAhead
     }
 
     /// Why events stay longer than the schedule says, as far as clocks are the cause.
@@ -81,11 +81,12 @@ package struct CompactionObstacles {
     }
 
     /// Why the figures of a dry run may not be those of its run.
-    package func dryRunWarnings(for policy: CompactionPolicy) -> [String] {
+    package func dryRunWarnings(for order: CompactionOrder) -> [String] {
+        let policy = order.policy
         var warnings = policy == .expire ? [Self.priceOfExpiry] : []
         warnings +=
             policy == .dropDamaged ? [Self.priceOfDropping] : damageWarning.map { [$0] } ?? []
-        if policy.isByAge, isLogAhead {
+        if order.hasPeriod, isLogAhead {
             warnings.append(
                 "a compaction would fail now and remove nothing: \(Self.logAheadText); "
                     + "this dry run counts ages from the log's time")

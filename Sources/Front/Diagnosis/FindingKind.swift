@@ -46,6 +46,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case backupFailed = "backup-failed"
     case backupLate = "backup-late"
     case compactionFailed = "compaction-failed"
+    case compactionHeldUp = "compaction-held-up"
     case retentionSuspended = "retention-suspended"
     case erasuresPending = "erasures-pending"
     case erasureUnfinished = "erasure-unfinished"
@@ -121,7 +122,8 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing,
-            .revokedTokenTried, .hostExcluded, .settingsDiffer, .httpsIncomplete, .volumeTemporary:
+            .revokedTokenTried, .hostExcluded, .settingsDiffer, .httpsIncomplete, .volumeTemporary,
+            .compactionHeldUp:
             nil
         }
     }

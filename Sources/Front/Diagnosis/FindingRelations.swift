@@ -7,7 +7,7 @@ extension FindingKind {
         [
             .notificationsUnread, .tokensOfAbsentUsers, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .retentionSuspended, .revokedTokenTried,
-            .settingsDiffer, .httpsIncomplete,
+            .settingsDiffer, .httpsIncomplete, .compactionHeldUp,
         ].contains(self)
     }
 

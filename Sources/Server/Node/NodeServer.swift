@@ -152,6 +152,7 @@ package final class NodeServer {
         ]
         var settings = configuration.settings
         settings.commitMark = CommitMark.load(from: disk)
+        settings.readerFilter = { ReaderFilter.revisions(of: $0, $1) }
         replica = try Replica(
             recovered: recovered, source: ArchiveSource(disk: sources[0]),
             index: DiskArchiveIndex(index, disk: sources[1]),

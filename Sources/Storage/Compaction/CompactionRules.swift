@@ -37,7 +37,9 @@ package struct CompactionRules: Equatable, Sendable {
     package var quotesErasedBefore: LogIndex = .zero
     /// Counts only with the policy `expire`.
     package var expiry: ExpiryStep = .init()
-    /// Only in a preview: the readers whose losses are counted. They change no output.
+    /// Counts only with the policy `latest`: the sequences that it spares, in ascending order.
+    package var unread: [Range<Sequence>] = []
+    /// The readers whose spared or lost revisions are counted. They change no output.
     package var readers: [ReaderScope] = []
 
     package init(
@@ -71,6 +73,12 @@ package struct CompactionRules: Equatable, Sendable {
             knownUsers: knownUsers, keepsWriters: keepsWriters, settled: settled)
         expiry = compaction.expiry ?? ExpiryStep()
         shortensDigests = compaction.shortensDigests
+        unread = compaction.unread
+    }
+
+    func isUnread(_ sequence: Sequence) -> Bool {
+        let offset = unread.partitionPoint { $0.upperBound <= sequence }
+        return offset < unread.count && unread[offset].contains(sequence)
     }
 
     /// Whether the stored record at `offset` has the address of a deleted user.

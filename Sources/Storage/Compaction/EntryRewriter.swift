@@ -14,7 +14,7 @@ struct EntryRewriter {
     private let rules: CompactionRules
     private let isWriting: Bool
     private var fates: RecordFates
-    private let losses: ReaderLosses
+    private var losses: ReaderLosses
     private var stubs: StubEncoder = .init(hash: SHA256())
     private var digests: RecordDigests = .init()
     private var leaf: Leaf = .init(hash: SHA256())
@@ -40,7 +40,6 @@ struct EntryRewriter {
         removals = RemovalBitmaps(sequences)
         listing = RemovalListing(rules)
         losses = ReaderLosses(rules.readers, in: sequences)
-        tally.readerLosses = Array(repeating: 0, count: rules.readers.count)
     }
 
     /// Decides about the entry at `start`; true if nothing of it survives an expiry. `prune` or
@@ -56,7 +55,14 @@ struct EntryRewriter {
             let stored = try StoredHead(decoding: bytes, at: offset, end: end)
             let sequence: Sequence = entry.firstSequence.advanced(by: ordinal)
             let recordedAt: Timestamp = entry.timestamp.advanced(byMicroseconds: ordinal)
-            let fate = try fates.fate(of: stored, bytes, sequence, recordedAt)
+            var fate = try fates.fate(of: stored, bytes, sequence, recordedAt)
+            if case .compacted = fate, rules.isUnread(sequence) {
+                fate = .stays
+                tally.spared += 1
+                losses.count(
+                    nil, in: bytes, at: sequence, recordedAt: recordedAt, isSpared: true,
+                    to: &tally.readers)
+            }
             try listing.note(fate, of: stored, bytes, sequence, recordedAt)
             if fates.endsEvent(fate, of: stored, at: sequence) { tally.wholeEvents += 1 }
             judged.append(
@@ -105,7 +111,7 @@ struct EntryRewriter {
                 tally.dropped.append(subtree.first)
                 losses.count(
                     nil, in: Span(), at: subtree.first, recordedAt: lastRecordedAt,
-                    to: &tally.readerLosses)
+                    to: &tally.readers)
             } else {
                 tally.stubs += subtree.count
             }
@@ -189,7 +195,7 @@ struct EntryRewriter {
         guard !losses.isEmpty else { return }
         losses.count(
             try one.stored.view(bytes), in: bytes, at: one.sequence, recordedAt: one.recordedAt,
-            to: &tally.readerLosses)
+            to: &tally.readers)
     }
 
     /// Appends an audit event without its digest, or a compacted stub in its short form. Returns the length.

@@ -22,8 +22,10 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
     package var wholeEvents: Int = 0
     /// Revisions of audit events that lose their content to the policy.
     package var revisions: Int = 0
-    /// The unread revisions that each of `CompactionRules.readers` loses. It is not summed.
-    package var readerLosses: [UInt64] = []
+    /// Revisions that `latest` keeps only because they are unread.
+    package var spared: Int = 0
+    /// Those of `CompactionRules.readers` that have a revision spared or removed.
+    package var readers: [AffectedReader] = []
     package var inputBytes = 0
     package var outputBytes = 0
 
@@ -33,8 +35,11 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
     package var changes: Bool { compacted + erased + redacted + expired + pruned > 0 }
 
     package var removed: RemovedAmount {
-        RemovedAmount(
+        var amount = RemovedAmount(
             revisions: UInt64(revisions), freedBytes: changes ? Int64(inputBytes - outputBytes) : 0)
+        amount.spared = UInt64(spared)
+        amount.readers = Array(readers.prefix(AffectedReader.limit))
+        return amount
     }
 
     package var description: String {
@@ -56,6 +61,8 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
         left.pruned += right.pruned
         left.wholeEvents += right.wholeEvents
         left.revisions += right.revisions
+        left.spared += right.spared
+        left.readers = AffectedReader.sum(left.readers + right.readers)
         left.inputBytes += right.inputBytes
         left.outputBytes += right.outputBytes
     }

@@ -13,11 +13,16 @@ struct SupersededSearch {
         let cut: Sequence
         /// The cluster's and those of applications, in ascending order; empty if they decide nothing here.
         let timeBounds: [Timestamp]
+        /// With `latest:DAYS`: later revisions supersede none, so a read as of any moment since finds
+        /// the revision that was current then.
+        let supersedingUntil: Timestamp?
         let holdsChangedAt: LogIndex
 
         init(_ rules: CompactionRules) {
             policy = rules.policy
             cut = rules.cut
+            let hasPeriod = policy == .latest && rules.timeBound.microseconds != .max
+            supersedingUntil = hasPeriod ? rules.timeBound : nil
             holdsChangedAt = rules.cases.changedAt
             let all: [Timestamp] = [rules.timeBound] + rules.expiry.applications.map(\.timeBound)
             timeBounds =
@@ -38,6 +43,8 @@ struct SupersededSearch {
     }
 
     let question: Question
+    /// Revisions from this sequence on supersede none. It is set before the first pass.
+    var end: Sequence = .zero
     var stage: Stage = .waiting
     var coverage: CoverageScan = .init()
     var openRuns: OpenRunScan = .init()
@@ -132,7 +139,13 @@ extension Maintainer {
         defer { search = current }
         try advance(&current.coverage, for: rules, tail: tail)
         guard current.coverage.next >= rules.cases.end else { return nil }
-        if case .waiting = current.stage { current.stage = try nextStage(of: current, tail: tail) }
+        if case .waiting = current.stage {
+            current.end = question.cut
+            if let time = question.supersedingUntil {
+                current.end = min(question.cut, try firstSequence(since: time, tail: tail))
+            }
+            current.stage = try nextStage(of: current, tail: tail)
+        }
         do throws(IndexFailure) {
             try current.step(byteBudget: supersededStepBytes, disk: disk)
         } catch {
@@ -140,7 +153,7 @@ extension Maintainer {
         }
         if rules.policy == .latest, rules.keepsStops, case .superseded(let bits) = current.stage,
             !bits.isEmpty,
-            try !current.openRuns.advance(to: rules.cut, skipping: bits, tail: tail, self)
+            try !current.openRuns.advance(to: current.end, skipping: bits, tail: tail, self)
         {
             return nil
         }
@@ -153,9 +166,11 @@ extension Maintainer {
         let question: SupersededSearch.Question = search.question
         let covered: SequenceBits = search.coverage.covered
         let needsPinned: Bool = search.pinned == nil && !covered.isEmpty
-        let tailRows: SegmentRows? = try rows(of: tail, before: question.cut)
-        let wanted: Sequence = PlantedBug.cutIgnored.isPlanted ? tables.nextSequence : question.cut
-        let cut: Sequence = tailRows == nil ? min(wanted, tables.nextSequence) : question.cut
+        // A hold on a revision within the period still keeps the earlier ones.
+        let end: Sequence = needsPinned ? question.cut : search.end
+        let tailRows: SegmentRows? = try rows(of: tail, before: end)
+        let wanted: Sequence = PlantedBug.cutIgnored.isPlanted ? tables.nextSequence : end
+        let cut: Sequence = tailRows == nil ? min(wanted, tables.nextSequence) : end
         var bounds: [ContinuedPass.Bound] = []
         for time in question.timeBounds {
             let sequence: Sequence = try firstSequence(since: time, tail: tail)

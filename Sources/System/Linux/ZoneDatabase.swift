@@ -4,6 +4,10 @@ package import Times
 package enum ZoneDatabase {
     /// Where Linux systems have it.
     package static let standardPath = "/usr/share/zoneinfo"
+    /// Where this machine has it: `TZDIR` applies, as for other programs.
+    package static var machinePath: String {
+        Environment.value("TZDIR").flatMap { $0.isEmpty ? nil : $0 } ?? standardPath
+    }
     /// Parts of a name, such as America/Argentina/Salta.
     private static let nameParts = 3
     /// Copies of the whole database, and the machine's own zone.

@@ -132,7 +132,8 @@ enum ServerCommandTable {
         "compact-every", "TIME",
         "how often a compaction runs, such as 24h or 7d (default: never)")
     private static let compactPolicy = Flag.value(
-        "compact-policy", "POLICY", "latest, newer-than:DAYS or expire:DAYS", standard: "latest")
+        "compact-policy", "POLICY", "latest[:DAYS], newer-than:DAYS or expire:DAYS",
+        standard: "latest")
     private static let segmentBytes = Flag.value(
         "segment-bytes", "N", "size of each data file; lower it for small disks",
         standard: "16777216")

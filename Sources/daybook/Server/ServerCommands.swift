@@ -241,8 +241,7 @@ enum ServerCommands {
         var configuration = GatewayConfiguration(
             listen: listenAddress(arguments), clusterID: clusterID,
             members: members, version: Version.text)
-        // As for other programs on the machine.
-        if let path = Environment.value("TZDIR"), !path.isEmpty { configuration.zones = path }
+        configuration.zones = ZoneDatabase.machinePath
         configuration.web = try web.map { files throws(TLSFailure) in
             try .web(files)
         }

@@ -163,5 +163,6 @@ class TestNotices:
         ):
             assert user.run(*command.split(), DAYBOOK_AS="prod").stderr == "", command
         assert user.run("compact", "--dry-run", DAYBOOK_AS="prod").stderr == (
-            "note: a search as of a past moment cannot show the earlier revisions that this removes\n"
+            "note: a search as of a past moment cannot show the earlier revisions that this removes. "
+            "The policy latest:DAYS keeps those that the last DAYS days need\n"
         )

@@ -270,11 +270,12 @@ def test_the_administrator_of_an_application_erases_there_and_is_told_what_was_n
     assert stored(visit, "ours", "theirs") == ["theirs"], "what is left"
 
 
-def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(visit):
+def test_a_compaction_removes_what_it_previewed_and_waits_for_a_reader_that_lags(visit):
     server, ids = visit.server, ("run-1", "run-2", "run-3")
-    server.call("POST", "/v1/subscriptions", {"name": "warehouse"})
     post(visit, *ids)
-    post(visit, *ids, stop_time=STOP)
+    server.call("POST", "/v1/subscriptions", {"name": "warehouse"})
+    post(visit, "unread")
+    post(visit, *ids, "unread", stop_time=STOP)
     server.call("POST", "/v1/holds", {"unique_id": "run-3", "reason": "audit"})
 
     def revisions():
@@ -283,9 +284,16 @@ def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(vis
     with visit.page(server.admin_token, "#/cluster") as page:
         press(page, "Compact …")
         page.get_by_role("radio", name="Keep only each event's newest revision").check()
+        page.get_by_label("Days of history").fill("30")
+        visit.look(page, "compact-policy")
+        press(page, "Preview")
+        expect(page.get_by_role("dialog")).to_contain_text("the history of the last 30 days")
+        expect(page.locator("#preview")).to_contain_text("Nothing would be removed")
+        press(page, "Back")
+        page.get_by_label("Days of history").fill("")
         press(page, "Preview")
         expect(page.locator("#preview")).to_contain_text(re.compile(r"^2 of [\d,]+ revisions would be removed"))
-        expect(page.get_by_role("dialog")).to_contain_text("Subscription warehouse")
+        expect(page.get_by_role("dialog")).to_contain_text("waits for subscription warehouse: 1 outdated")
         visit.look(page, "compact")
         press(page, "Remove 2 revisions")
         expect(page.locator("input:invalid")).to_have_count(1)
@@ -293,6 +301,7 @@ def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(vis
         page.get_by_label("I understand").check()
         press(page, "Remove 2 revisions")
         expect(page.locator("#result")).to_contain_text("is complete: 2 revisions removed")
+        expect(page.get_by_role("dialog")).to_contain_text("that subscription warehouse had yet to read")
         visit.look(page, "compacted")
         assert revisions() == 4
         press(page, "Close")

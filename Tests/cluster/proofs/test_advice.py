@@ -50,21 +50,17 @@ class TestLaggingReaders:
         assert (done.json["events_gone"], done.json["readers"]) == (1, [])
         assert "warning" not in server.run("compact", "--dry-run").output
 
-    def test_compact_warns_of_an_unread_revision_that_goes(self, server):
+    def test_compact_names_the_readers_of_an_unread_revision_that_would_go(self, server):
         server.append([event("unread", notes=["revised"])])
         output = server.run("compact", "--dry-run").output
         for reader in ("sink hook", "subscription reader"):
-            assert re.search(f"warning: {reader}: .*will miss 1 unread revision that", output), output
+            assert re.search(f"would wait for {reader}: 1 outdated revision stays", output), output
+        assert "warning" not in output
 
-    def test_compact_also_warns_a_caller_who_cannot_see_that_event(self, server):
+    def test_compact_also_names_them_to_a_caller_who_cannot_see_that_event(self, server):
         limited = ("--kind", "admin", "--name", "limited", "--application", "planox2")
         token = server.run("token", "create", *limited, "--json").json["token"]
-        assert "warning: sink hook" in server.run("compact", "--dry-run", token=token).output
-
-    def test_a_run_without_a_preview_warns_of_readers_that_lag(self, server):
-        output = server.run("compact", "--wait").output
-        assert "warning: sink hook" in output
-        assert "warning: subscription reader" in output
+        assert "would wait for sink hook" in server.run("compact", "--dry-run", token=token).output
 
 
 class TestVerify:

@@ -91,7 +91,7 @@ class TestLag:
         for noun in ("subscription", "sink"):
             assert cluster.run(noun, "list").stdout.splitlines()[0].endswith("OLDEST UNREAD")
 
-    def test_it_follows_acknowledgements_resets_and_compactions(self, cluster, posted):
+    def test_it_follows_acknowledgements_and_resets_and_outlasts_a_compaction(self, cluster, posted):
         cluster.run("replay", "--subscription", "all", token=cluster.token)
         assert oldest(cluster)["all"] is None
         cluster.run("subscription", "reset", "planox2/all", "--from", "0")
@@ -99,8 +99,8 @@ class TestLag:
         post(cluster, "plain", notes=["revised"])
         cluster.run("compact", "--wait")
         cluster.until_settled()
-        assert oldest(cluster)["all"] == posted["matching"]["recorded_at"]
-        await_ages(cluster, {"trail": 4, "hook": 3, "all": 1, "second-host": 1, "filtered": 1})
+        assert oldest(cluster)["all"] == posted["plain"]["recorded_at"]
+        await_ages(cluster, {"trail": 4, "hook": 3, "all": 2, "second-host": 1, "filtered": 1})
 
     def test_without_a_leader_it_is_unknown(self, cluster):
         cluster.kill(1)
@@ -115,4 +115,4 @@ class TestLag:
     def test_a_new_leader_knows_it_again(self, cluster):
         cluster.restart(1)
         cluster.until_ready()
-        await_ages(cluster, {"trail": 4, "hook": 3, "all": 1, "second-host": 1, "filtered": 1})
+        await_ages(cluster, {"trail": 4, "hook": 3, "all": 2, "second-host": 1, "filtered": 1})

@@ -196,11 +196,11 @@ class TestFollowing:
         assert "no subscription of that name" in replay(cluster, "unknown", code=1).stderr
 
 
-def test_it_warns_once_that_a_compaction_has_removed_unread_revisions(start_cluster):
+def test_it_warns_once_that_a_compaction_had_removed_revisions_before_it_began(start_cluster):
     cluster = start_cluster(serve=True, token_flags=USUAL_TOKEN)
-    subscribe(cluster, "late")
     for notes in ("first", "second"):
         post(cluster, "revised", notes=[notes])
     cluster.run("compact", "--wait")
+    cluster.call("POST", "/v1/subscriptions", {"name": "late", "from": 0}, token=cluster.token)
     assert replay(cluster, "late").stderr.count("a compaction has removed revisions") == 1
     assert replay(cluster, "late").stderr == ""

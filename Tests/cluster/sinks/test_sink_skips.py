@@ -250,7 +250,7 @@ class TestSkips:
         assert until(erasures, TIMEOUT, "the erasure comes")[0]["details"]["sequences"] == [sequence]
         assert "unwanted" not in receiver.ids("/filtered")
 
-    def test_a_compaction_warns_and_notifies_of_the_readers_that_it_overtakes(self, scene, cluster):
+    def test_a_compaction_waits_for_the_readers_that_are_behind(self, scene, cluster):
         cluster.call("POST", "/v1/subscriptions", {"name": "slow"})
         scene.post("revised", notes=["error"])
         (last,) = scene.post("revised", notes=["fine"])
@@ -259,10 +259,9 @@ class TestSkips:
         scene.wait("filtered", behind=0)
         for flag in ("--dry-run", "--wait"):
             said = scene.run("compact", flag)
-            assert "warning: sink hook" in said and "warning: subscription slow" in said
+            assert "for sink hook" in said and "for subscription slow" in said
             assert "filtered" not in said
-        assert [row["sink"] for row in scene.unread("sink-compacted")] == ["hook"]
-        assert [row["subscription"] for row in scene.unread("subscription-compacted")] == ["slow"]
+        assert scene.unread("sink-compacted") == scene.unread("subscription-compacted") == []
 
     @pytest.mark.parametrize(("name", "year"), [("until", 2020), ("since", 2090)], ids=["until", "since"])
     def test_a_sink_with_a_period_hears_of_erasures_outside_it(self, scene, receiver, name, year):

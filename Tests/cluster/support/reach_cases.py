@@ -20,7 +20,7 @@ UNOWNED = (
     | operations("POST /api/v1/users/", "client_register change_password")
     | operations("POST /api/v1/applications/", "read index")
     | operations("POST /v1/", "events/dry-run erasures/plan cluster/join cluster/join/status")
-    | operations("GET /v1/", "self sso/login recording-period")
+    | operations("GET /v1/", "self sso/login recording-period compactions/warnings")
     | operations("GET /tlog/", "checkpoint vkey proof consistency tile/{tile}")
     | operations("GET /", "health/host health/live health/member health/ready metrics openapi.json ping/{ping}")
     | {"POST /ping/{ping}"}
@@ -90,7 +90,6 @@ def cases(owner: Owner) -> Iterator[Case]:
 def subscriptions(owner: Owner) -> Iterator[Case]:
     yield Case("GET /v1/subscriptions", shows=owner.name)
     yield Case("GET /v1/cluster/subscriptions", shows=owner.name)
-    yield Case("GET /v1/compactions/warnings", shows=owner.name, needs_administrator=True)
     if not owner.scope:
         yield Case("POST /v1/subscriptions", {"name": owner.name})
     yield Case("GET /v1/subscriptions/{name}/events", query=f"lease={LEASE}")

@@ -28,12 +28,12 @@ def run_on_terminal(box: Sandbox, *words: Word) -> Result:
         return Result(words, command.wait(), output.decode())
 
 
-def compact_at_terminal(cluster: Cluster, typed: bytes, *flags: str) -> tuple[int, str]:
-    """The exit code, and what the terminal shows."""
+def compact_at_terminal(cluster: Cluster, typed: bytes, *flags: str, stdout: object = None) -> tuple[int, str]:
+    """The exit code, and what the terminal shows. `stdout` is a file that takes the output instead."""
     master, slave = pty.openpty()
     with open(master, "r+b", buffering=0) as screen, open(slave, "rb"):
         screen.write(typed)
-        with cluster.spawn("compact", *flags, stdin=slave, stdout=slave, stderr=slave) as command:
+        with cluster.spawn("compact", *flags, stdin=slave, stdout=stdout or slave, stderr=slave) as command:
             code = command.wait()
         os.set_blocking(master, False)
         return code, screen.read().decode()

@@ -1,4 +1,4 @@
-"""Resets and stops need the rules after 0.6.0. Until then they name the remedy, and the rest works."""
+"""Resets, stops and `latest` among readers need the rules after 0.6.0. Until then they name the remedy, and the rest works."""
 
 import pytest
 from support import readers, releases
@@ -19,9 +19,9 @@ def cluster(start_cluster):
     return start_cluster(Mixed, origin=ORIGIN)
 
 
-def revise_and_compact(cluster, name):
+def revise_and_compact(cluster, name, *flags):
     cluster.append([event(name, notes=[turn]) for turn in range(2)], cluster.token)
-    cluster.run("compact", "--wait")
+    cluster.run("compact", "--wait", *flags)
 
 
 def runs(cluster):
@@ -36,7 +36,7 @@ def check_refusals(cluster):
     ):
         assert response.status == 503, response.body
         assert b"upgrade-unfinished" in response.body and b"daybook upgrade finish" in response.body
-    for words in ("subscription reset planoorder/reader --from 0", "compaction stop"):
+    for words in ("subscription reset planoorder/reader --from 0", "compaction stop", "compact", "compact --policy latest:1"):
         done = cluster.run(*words.split(), code=None)
         assert done.returncode != 0 and "daybook upgrade finish" in done.stderr, done.output
     assert readers.subscription(cluster, "reader")["next_sequence"] == position
@@ -72,7 +72,7 @@ class TestUpgrade:
         cluster.lead(NEW)
         check_refusals(cluster)
         check_reads(cluster, "among-old-nodes")
-        revise_and_compact(cluster, "third")
+        revise_and_compact(cluster, "third", "--policy", "newer-than:1")
         cluster.until_same_files()
 
     def test_new_nodes_refuse_until_finish_and_list_old_runs_with_dashes(self, cluster):
@@ -94,5 +94,6 @@ class TestUpgrade:
         assert "no-compaction" in cluster.run("compaction", "stop", code=1).stderr
         revise_and_compact(cluster, "fourth")
         listed = [(run["result"], run["revisions_removed"]) for run in runs(cluster)]
+        # The reader has read the outdated revision of "third", but not that of "fourth".
         assert listed == [("completed", 1), *[(None, None)] * 3]
         cluster.until_same_files()

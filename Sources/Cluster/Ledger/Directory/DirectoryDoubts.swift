@@ -25,7 +25,8 @@ extension Directory {
         case .finding(let report):
             findings.isNews(report, recipients: FindingAudience(self).recipients)
         case .sink(let report): isNews(report)
-        case .compactionPassed(let sequences): !readers(passedBy: sequences).isEmpty
+        case .compactionPassed(let sequences):
+            subscriptions.contains { $0.firstUnread(in: sequences) != nil }
         case .monitors(let report): monitors.isNews(report)
         default: mail.isNews(report, at: time)
         }
@@ -56,7 +57,10 @@ extension Directory {
             mail.notify(.dropped, at: time, reason: reason)
         }
         for case .compactionPassed(let sequences) in reports {
-            noteCompaction(of: sequences, at: time)
+            noteLosses(subscriptions.map { ($0.id, sequences) }, areCounted: false, at: time)
+        }
+        for case .revisionsLost(let readers) in reports {
+            noteLosses(readers.map { ($0.id, $0.sequences) }, areCounted: true, at: time)
         }
         for case .doubt(let doubt) in reports where isNews(doubt) {
             let notification = mail.notify(

@@ -8,57 +8,52 @@ extension Directory {
     /// one, so that they cannot displace all other notifications.
     static let namedSubscriptionLimit: Int = 20
 
-    /// The readers that have yet to get events among `sequences`.
-    func readers(passedBy sequences: Range<Sequence>) -> [SubscriptionRow] {
-        if PlantedBug.compactionPassesSilently.isPlanted { return [] }
-        return subscriptions.filter { $0.firstMissing(in: sequences) != nil }
-    }
-
-    /// Tells developers that revisions among `sequences` are being removed.
-    mutating func noteCompaction(of sequences: Range<Sequence>, at time: Timestamp) {
-        let last = Sequence(max(sequences.upperBound.value, 1) - 1)
+    /// Tells developers of the readers that have yet to get some of their removed sequences. Without
+    /// `areCounted`, as in logs of older rules, the sequences are those of whole segments.
+    mutating func noteLosses(
+        _ losses: [(reader: SubscriptionID, sequences: Range<Sequence>)], areCounted: Bool,
+        at time: Timestamp
+    ) {
+        if PlantedBug.compactionPassesSilently.isPlanted { return }
         var subscriptionCount: Int = 0
-        for row in readers(passedBy: sequences) {
-            guard let first = row.firstMissing(in: sequences) else { continue }
-            if row.sink != nil {
-                tellPassed(.sinkCompacted, of: row.name, first, last, at: time)
+        var last: Sequence = .zero
+        for (id, sequences) in losses {
+            guard let row = subscription(id), let first = row.firstUnread(in: sequences) else {
                 continue
             }
-            subscriptionCount += 1
-            guard subscriptionCount <= Self.namedSubscriptionLimit else { continue }
-            let name: String = row.application.isEmpty ? row.name : "\(row.application)/\(row.name)"
-            tellPassed(.subscriptionCompacted, of: name, first, last, at: time)
+            last = sequences.upperBound.advanced(by: -1)
+            if row.sink == nil { subscriptionCount += 1 }
+            guard row.sink != nil || subscriptionCount <= Self.namedSubscriptionLimit else {
+                continue
+            }
+            let state: Notification.State =
+                row.sink == nil ? .subscriptionCompacted : .sinkCompacted
+            let isPlain = row.sink != nil || row.application.isEmpty
+            let name = isPlain ? row.name : "\(row.application)/\(row.name)"
+            // Later steps extend the unread notification of earlier ones.
+            let earlier = mail.unread(state, of: name).flatMap { mail.notifications[$0].sequence }
+            let start = min(earlier ?? first, first)
+            let reason =
+                areCounted
+                ? "revisions were removed before it had read them, the first at sequence \(start) or later"
+                : "revisions were removed from sequence \(start) on, most recently up to \(last)"
+            mail.tell(state, of: name, reason, at: time, sequence: start)
         }
         guard subscriptionCount > Self.namedSubscriptionLimit else { return }
         let more: Int = subscriptionCount - Self.namedSubscriptionLimit
-        mail.tell(
-            .subscriptionCompacted, of: "", "\(more) more had not read through sequence \(last)",
-            at: time)
-    }
-
-    /// Later steps extend the unread notification of earlier ones.
-    private mutating func tellPassed(
-        _ state: Notification.State, of name: String, _ first: Sequence, _ last: Sequence,
-        at time: Timestamp
-    ) {
-        let earlier: Sequence? = mail.unread(state, of: name).flatMap {
-            mail.notifications[$0].sequence
-        }
-        let start: Sequence = min(earlier ?? first, first)
-        mail.tell(
-            state, of: name,
-            "revisions were removed from sequence \(start) on, most recently up to \(last)",
-            at: time, sequence: start)
+        let reason =
+            areCounted
+            ? "\(more) more subscriptions lost unread revisions"
+            : "\(more) more had not read through sequence \(last)"
+        mail.tell(.subscriptionCompacted, of: "", reason, at: time)
     }
 }
 
-extension SubscriptionRow {
-    /// The first of `sequences` that its reader has not got; nil if it has them all.
-    fileprivate func firstMissing(in sequences: Range<Sequence>) -> Sequence? {
-        let skipped: SkippedRange? = sink?.history.skipped.first {
-            $0.sequences.overlaps(sequences)
-        }
-        let first: Sequence = max(skipped?.sequences.lowerBound ?? position, sequences.lowerBound)
-        return first < sequences.upperBound ? first : nil
+extension Notification {
+    /// Whether older rules stored it for a reader that was behind, without testing its conditions.
+    package var isUncountedLoss: Bool {
+        (state == .sinkCompacted || state == .subscriptionCompacted)
+            && (reason.hasPrefix("revisions were removed from")
+                || rule.isEmpty && !reason.hasSuffix("revisions"))
     }
 }

@@ -186,7 +186,8 @@ package struct MailBook: Equatable, Sendable {
                 $0.state == .witnessConflict && $0.rule.hasSameBytes(as: witness)
                     && ($0.readAt == nil || $0.reason == Self.conflictReason(size))
             }
-        case .doubt, .sink, .compactionPassed, .monitors, .target, .finding: return false
+        case .doubt, .sink, .compactionPassed, .revisionsLost, .monitors, .target, .finding:
+            return false
         }
     }
 
@@ -322,7 +323,7 @@ package struct MailBook: Equatable, Sendable {
                 $0.rule = witness
             }
         // The directory knows applications, sinks and monitors.
-        case .doubt, .sink, .compactionPassed, .monitors, .target, .finding: break
+        case .doubt, .sink, .compactionPassed, .revisionsLost, .monitors, .target, .finding: break
         }
     }
 

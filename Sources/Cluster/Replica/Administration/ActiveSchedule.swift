@@ -19,10 +19,13 @@ extension ReplicatedLog {
             return ActiveSchedule(
                 order: state.setting.order, periodMicroseconds: state.setting.intervalMicroseconds,
                 since: state.index, setAt: state.setAt,
-                suspension: state.isSuspended ? .restore : nil)
+                suspension: state.isSuspended
+                    ? .restore : ledger.needsUpgrade(for: state.setting.order) ? .upgrade : nil)
         }
         guard let flags = settings.compactionSchedule else { return nil }
-        let isTooNew: Bool = flags.order.policy == .expire && ledger.rules.version < .v4
+        let isTooNew: Bool =
+            flags.order.policy == .expire && ledger.rules.version < .v4
+            || ledger.needsUpgrade(for: flags.order)
         return ActiveSchedule(
             order: flags.order, periodMicroseconds: flags.periodMicroseconds,
             suspension: isTooNew ? .upgrade : nil)

@@ -147,6 +147,7 @@ extension ReplicatedLog {
         case .compact(let order):
             if order.policy == .expire, ledger.rules.version < .v4 { return .refused }
             if order.policy == .dropDamaged, ledger.rules.version < .v5 { return .refused }
+            if ledger.needsUpgrade(for: order) { return .refused }
             guard ledger.knowsApplications(of: order) else { return .objected(.unknownApplication) }
             return ledger.retention.run == nil ? nil : .running
         case .stopCompaction:
@@ -155,6 +156,7 @@ extension ReplicatedLog {
         case .setRetention(let setting):
             guard ledger.rules.version >= .v4 else { return .refused }
             guard let order = setting?.order else { return nil }
+            if ledger.needsUpgrade(for: order) { return .refused }
             return ledger.knowsApplications(of: order) ? nil : .objected(.unknownApplication)
         case .addHold(let id, _):
             return refusal(ofHolding: id.uniqueID, by: holdReach(of: request), &turn)

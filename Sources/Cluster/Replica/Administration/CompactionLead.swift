@@ -90,6 +90,13 @@ struct CompactionLead {
     private mutating func decide(
         on open: OpenCompaction, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) -> StepDecision {
+        // A step of `latest` from before the upgrade spares nothing, and there is a reader now.
+        if open.compaction.policy == CompactionPolicy.latest.rawValue, !open.isDone,
+            !log.ledger.considersReaders(in: open), !log.ledger.directory.subscriptions.isEmpty
+        {
+            return .abandon(
+                log.ledger.rules.version.compactsAroundReaders ? .superseded : .operatorRequest)
+        }
         // Nothing is dropped of which any member has a good copy.
         let needsAll = open.compaction.dropsDamaged && !open.isDone
         let voters = needsAll ? log.memberRows.map(\.id) : log.consensus.configuration.voters

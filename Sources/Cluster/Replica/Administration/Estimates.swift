@@ -30,8 +30,8 @@ struct RunningEstimate {
     var dropped: DroppedEvents = .init()
     var change: DirectoryBytes
     var wholeEvents: Int = 0
-    /// One for each of `rules.readers`; nil if the request has no readers.
-    var losses: [ReaderLoss]?
+    /// nil if the request has no readers.
+    var readers: [AffectedReader]?
     var deadline: Instant?
     /// The applications whose holds the requester may see.
     let reader: ObjectReach
@@ -70,7 +70,11 @@ extension Administration {
             preconditionFailure("no rules for the policy \(order.policy)")
         }
         rules.cut = basis?.cut ?? rules.cut
-        rules.readers = readers ?? []
+        let waits = order.policy == .latest && log.ledger.rules.version.compactsAroundReaders
+        rules.readers = (readers ?? []).map { scope in
+            let row = waits ? log.ledger.directory.subscription(scope.id) : nil
+            return row.map { ReaderScope(waitingFor: $0) } ?? scope
+        }
         estimateBasis = EstimateBasis(
             order: order, time: time, cut: rules.cut,
             expiresAt: turn.now.advanced(byNanoseconds: EstimateBasis.keptNanoseconds))
@@ -85,10 +89,7 @@ extension Administration {
             through: log.ledger.applied, next: first,
             end: min(first + CompactionEstimate.limit, last), last: last,
             change: first == 0 ? log.overhead(of: rules) : DirectoryBytes(), reader: reader)
-        running.losses = readers?.map {
-            ReaderLoss(
-                id: $0.id, revisions: 0, isExact: $0.filter != nil && !step.compaction.dropsDamaged)
-        }
+        if readers != nil { running.readers = [] }
         guard first < running.end else { return running.answer(log.ledger) }
         estimate = running
         stage = .estimates
@@ -197,9 +198,7 @@ extension RunningEstimate {
         deadline = deadline ?? now.advanced(byNanoseconds: Self.pageNanoseconds)
         dropped.append(contentsOf: tally.dropped)
         (change, wholeEvents) = (change + bytes, wholeEvents + tally.wholeEvents)
-        for (offset, count) in tally.readerLosses.enumerated() {
-            losses?[offset].revisions += count
-        }
+        readers = readers.map { AffectedReader.sum($0 + tally.readers) }
         guard let segment else { return }
         found.rows.append(
             .init(
@@ -211,7 +210,13 @@ extension RunningEstimate {
         var found = found
         found.next = end < last ? UInt64(end) : 0
         found.effect = CompactionEffect(change, wholeEvents: wholeEvents)
-        found.readers = losses?.filter { $0.revisions > 0 }
+        let scopes = Dictionary(rules.readers.map { ($0.id, $0) }) { first, _ in first }
+        found.readers = readers?.map {
+            ReaderLoss(
+                id: $0.id, revisions: $0.revisions,
+                isExact: scopes[$0.id]?.filter != nil && rules.policy != .dropDamaged,
+                isSpared: scopes[$0.id]?.countsSpared == true)
+        }
         do { found.drop = try dropPreview(ledger) } catch {
             return .refused(.damaged, detail: "The index of held events cannot be read: \(error)")
         }

@@ -8,6 +8,7 @@ extension ReplicatedLog {
         let outcome = CompactionStatus.Run.Outcome(result.outcome).slug
         let figures = ledger.retention.account?.removed.map {
             #","revisions_removed":\#($0.revisions),"bytes_freed":\#($0.freedBytes)"#
+                + ($0.spared > 0 ? #","revisions_spared":\#($0.spared)"# : "")
         }
         let details =
             #"{"run":\#(result.run.value),"started_at":"\#(RFC3339.text(result.startedAt))","#

@@ -159,7 +159,7 @@ struct ScheduledRuns {
             return status
         }
         status.nextRun = nextRun(schedule, log)
-        guard let previous = history.previous, schedule.order.policy.isByAge else { return status }
+        guard let previous = history.previous, schedule.order.hasPeriod else { return status }
         status.timeBound = previous.timeBound
         status.isHeldBack =
             log.limitsTimeBound(of: schedule)
@@ -170,7 +170,7 @@ struct ScheduledRuns {
 
 extension ReplicatedLog {
     fileprivate func limitsTimeBound(of schedule: ActiveSchedule) -> Bool {
-        schedule.order.policy.isByAge && voters.count == 1
+        schedule.order.hasPeriod && voters.count == 1
     }
 
     /// When the newest sealed segment began, or else ended.

@@ -79,11 +79,12 @@ struct StepCompletion {
         return log.propose(.compactDone, records: records.count, body: body, &turn)
     }
 
-    /// Proposes a notification about sinks and subscriptions that have not yet read events that
-    /// this step removes. It precedes COMPACT_DONE in the log, so a leader change cannot keep the
-    /// removal but lose the notification.
+    /// Under older rules, whose COMPACT_DONE names no readers, proposes a notification about those
+    /// that have not finished the step's segments. It precedes COMPACT_DONE in the log, so a leader
+    /// change cannot keep the removal but lose the notification.
     private func reportPassedReaders(_ log: inout ReplicatedLog, _ turn: inout Turn) {
-        guard open.compaction.isStepOfRun, let ranges = removals,
+        guard open.compaction.isStepOfRun, !log.ledger.considersReaders(in: open),
+            let ranges = removals,
             let from = ranges.map(\.first).min(),
             let until = ranges.map(\.sequences.upperBound).max()
         else { return }
@@ -122,7 +123,8 @@ extension ReplicatedLog {
     /// Whether a proposed but unapplied command could invalidate the current compaction step.
     func mayVoidStep(sparingErasures: Bool) -> Bool {
         switch openCommand?.change {
-        case nil, .createToken, .revokeToken, .look, .directory, .compact: false
+        case nil, .createToken, .revokeToken, .look, .compact: false
+        case .directory(let change): change.readerStart != nil
         case .erase, .eraseBatch, .eraseRecords: !sparingErasures
         default: true
         }

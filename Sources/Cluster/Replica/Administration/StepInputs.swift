@@ -102,6 +102,7 @@ extension Records.Compaction {
             generation: StepInputs.outputGeneration(of: inputs.segments),
             sparesErasures: rules.takesStepsBetweenRounds, sealCount: inputs.sealCount,
             expiry: expiry, shortensDigests: rules.shortensDigests)
+        unread = log.ledger.unreadRanges(sparedBy: run)
     }
 
     /// nil while the archive lacks the step's inputs.

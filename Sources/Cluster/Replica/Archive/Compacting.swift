@@ -159,37 +159,6 @@ struct Compacting {
     var isSettled: Bool { parts.isEmpty && !purgeIsDue && !sweepIsDue && !isSweeping }
 }
 
-extension CompactionRules {
-    /// The rules of a step, or of its preview; nil for a policy that this version does not know.
-    init?(_ step: OpenCompaction, _ ledger: Ledger) {
-        let retention = ledger.retention
-        let earlier: ArraySlice<Erased> = retention.erasures.rows(before: step.erasureBound)
-        if step.compaction.dropsDamaged {
-            self.init(
-                compaction: step.index, generation: step.compaction.generation,
-                policy: .dropDamaged, cut: step.compaction.cut,
-                timeBound: step.compaction.timeBound)
-            return
-        }
-        let pending = step.compaction.sparesErasures ? retention.erased(by: step) : []
-        let pendingMarks = Set(pending.map(\.mark))
-        let removed = earlier.filter { !pendingMarks.contains($0.mark) }
-        // Events that earlier rounds removed are stubs already, so a round costs only its own
-        // erasures.
-        let erased: [Erased] =
-            step.compaction.erasureBound == nil ? removed : retention.erased(by: step)
-        self.init(
-            step.compaction, at: step.index, held: HeldIDs(step.held),
-            erased: ErasedEvents(erased.map { .init(mark: $0.mark, sequences: $0.sequences) }),
-            knownUsers: step.users.map { Set($0) }, keepsWriters: step.keepsWriters,
-            settled: step.settled)
-        cases = step.cases
-        keepsStops = ledger.rules.version >= .v6 && ledger.rules.since <= step.index
-        spared = Set(pending.flatMap(\.sequences))
-        quotesErasedBefore = removed.last { RecordErasure.isMark($0.mark) }?.index ?? .zero
-    }
-}
-
 extension Archiver {
     /// Goes on with this node's part of the open compaction.
     mutating func compact(_ log: ReplicatedLog, _ turn: inout Turn) {
@@ -265,7 +234,7 @@ extension Archiver {
             part.open.cases.isEmpty || part.open.index <= log.lastReadableIndex
         else { return }
         let difference = turn.wall.microseconds - part.open.startedAt.microseconds
-        if part.open.isByAge,
+        if part.open.compaction.timeBound.microseconds != .max,
             !part.open.isDone, difference.magnitude > log.settings.clockDifferenceMicroseconds
         {
             compacting.parts[0].phase = .withheld
@@ -296,12 +265,13 @@ extension Archiver {
     private mutating func makeOutputs(_ log: ReplicatedLog, _ turn: inout Turn) {
         let part = compacting.parts[0]
         guard let inputs = inputs(of: part, log),
-            let rules = CompactionRules(part.open, log.ledger)
+            var rules = CompactionRules(part.open, log.ledger)
         else {
             compacting.parts[0].phase = .failed
             turn.notices.append(.compactionFailed(part.open.index, "an input is not there"))
             return
         }
+        rules.readers = log.readerScopes(of: part.open)
         let segments = log.catalogue.archive.segments
         // Which inputs an expiry merges must not depend on this node's settings.
         let count: Int = rules.policy == .expire ? inputs.count : log.settings.compactionSegments

@@ -51,7 +51,7 @@ extension Replica {
     /// The part of a gateway's report that the leader accepts; nil if it is ignored.
     private func admitted(_ report: MailReport) -> MailReport? {
         switch report {
-        case .compactionPassed: nil
+        case .compactionPassed, .revisionsLost: nil
         case .sink(let report):
             log.ledger.directory.report(report, under: log.ledger.rules.version).map { .sink($0) }
         default: report

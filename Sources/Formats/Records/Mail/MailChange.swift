@@ -157,8 +157,10 @@ package enum MailReport: Equatable, Sendable {
     /// From `LogRules.v6` on.
     case finding(FindingReport)
     /// A compaction is about to remove revisions among these sequences. Only the leader reports it,
-    /// from `LogRules.v4` on.
+    /// from `LogRules.v4` to `LogRules.v8`.
     case compactionPassed(Range<Sequence>)
+    /// A compaction has removed revisions that these readers select. No entry has it: it follows from COMPACT_DONE.
+    case revisionsLost([AffectedReader])
     /// The witness has signed a checkpoint of this size, which the log does not continue. From
     /// `LogRules.v4` on.
     case witnessConflict(witness: String, size: UInt64)
@@ -193,7 +195,7 @@ package enum MailReport: Equatable, Sendable {
         case .slow(let mail): .overdue(mail)
         case .witnessConflict, .target: nil
         case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
-        case .doubt, .sink, .compactionPassed, .finding: nil
+        case .doubt, .sink, .compactionPassed, .revisionsLost, .finding: nil
         case .claim, .delivered, .failed, .overdue, .release: self
         }
     }
@@ -227,6 +229,7 @@ package enum MailReport: Equatable, Sendable {
         case 10: self = .sink(try SinkReport(&cursor, bytes))
         case 150: self = .finding(try FindingReport(&cursor, bytes))
         case 40: self = .compactionPassed(try cursor.sequences(bytes))
+        case 41: self = .revisionsLost(try AffectedReader.list(&cursor, bytes))
         case 30: self = .upgradeAlerts
         case 32: self = .countRuns
         case 130: self = .keepNotices
@@ -275,6 +278,9 @@ package enum MailReport: Equatable, Sendable {
         case .compactionPassed(let sequences):
             bytes.append(40)
             bytes.append(sequences: sequences)
+        case .revisionsLost(let readers):
+            bytes.append(41)
+            AffectedReader.append(readers, to: &bytes)
         case .finding(let report):
             bytes.append(150)
             report.append(to: &bytes)

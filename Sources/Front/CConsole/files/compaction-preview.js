@@ -5,7 +5,7 @@ import { plural } from "./dom.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
- * @typedef {{ kept: number, compacted: number, expired: number, erased: number, rewritten: number, freed: number, incidents: number, effect: Row | null, readers: Map<string, Row> | null }} Estimate `effect` and `readers` are null if the leader does not tell them
+ * @typedef {{ kept: number, compacted: number, expired: number, erased: number, rewritten: number, freed: number, incidents: number, effect: Row | null, readers: Map<string, Row> | null, waits: Map<string, Row> }} Estimate `effect` and `readers` are null if the leader does not tell them
  */
 
 /**
@@ -14,7 +14,7 @@ import { plural } from "./dom.js";
  */
 export async function estimate(path, body, progress, signal) {
   /** @type {Estimate} */
-  const total = { kept: 0, compacted: 0, expired: 0, erased: 0, rewritten: 0, freed: 0, incidents: 0, effect: {}, readers: new Map() };
+  const total = { kept: 0, compacted: 0, expired: 0, erased: 0, rewritten: 0, freed: 0, incidents: 0, effect: {}, readers: new Map(), waits: new Map() };
   for (let from = 0, segments = 0; typeof from === "number";) {
     progress(segments);
     const page = await ask(path, { body: { ...body, from }, signal });
@@ -30,6 +30,7 @@ export async function estimate(path, body, progress, signal) {
     const sum = total.effect;
     total.effect = sum && page.effect ? Object.fromEntries(Object.keys(page.effect).map((name) => [name, (sum[name] ?? 0) + page.effect[name]])) : null;
     total.readers = total.readers && page.readers ? addLosses(total.readers, page.readers) : null;
+    addLosses(total.waits, page.waits_for ?? []);
     total.incidents += page.incidents_affected ?? 0;
     segments += page.segments.length;
     from = page.next;
@@ -37,10 +38,13 @@ export async function estimate(path, body, progress, signal) {
   return total;
 }
 
+/** @param {Row} reader */
+export const readerTitle = ({ kind, name, application }) => `${kind} ${name}${application && ` of ${application}`}`;
+
 /** @param {Map<string, Row>} sums by the reader's name @param {Row[]} losses of one page */
 function addLosses(sums, losses) {
-  for (const { kind, name, application, revisions, exact } of losses) {
-    const reader = `${kind} ${name}${application && ` of ${application}`}`;
+  for (const { revisions, exact, ...row } of losses) {
+    const reader = readerTitle(row);
     const sum = sums.get(reader) ?? { revisions: 0, exact: true };
     sums.set(reader, { revisions: sum.revisions + revisions, exact: sum.exact && exact });
   }
@@ -67,9 +71,9 @@ function explanations({ compacted, expired, erased, freed, effect }, advice) {
 export const dataBytes = (effect) => effect.segment_bytes + effect.derived_bytes;
 
 /** @param {string} policy @param {Estimate} total @param {AbortSignal} signal */
-export function askWarnings(policy, { rewritten, effect, readers }, signal) {
+export function askWarnings(policy, { rewritten, effect }, signal) {
   const freed = effect ? Math.max(-dataBytes(effect), 0) : 0;
-  return ask(`/v1/compactions/warnings?${new URLSearchParams({ policy, rewritten_bytes: `${rewritten}`, freed_bytes: `${freed}`, ...readers && { counted: "true" } })}`, { signal });
+  return ask(`/v1/compactions/warnings?${new URLSearchParams({ policy, rewritten_bytes: `${rewritten}`, freed_bytes: `${freed}` })}`, { signal });
 }
 
 /** @param {string} policy @param {Estimate} total @param {AbortSignal} signal */
@@ -77,6 +81,7 @@ export async function previewWarnings(policy, total, signal) {
   const [cluster, found] = await Promise.all([ask("/v1/cluster", { signal }), askWarnings(policy, total, signal)]);
   const losses = [...total.readers ?? []].map(([reader, { revisions, exact }]) => (
     `${reader}: it ${exact ? "will miss" : "may miss up to"} ${plural(revisions, "unread revision")} that this compaction removes`));
+  for (const [reader, { revisions }] of total.waits) losses.push(`the compaction waits for ${reader}: ${plural(revisions, "outdated revision")} will stay until it has read on`);
   if (total.incidents) {
     losses.push(`${plural(total.incidents, "open incident")} would lose ${total.incidents === 1 ? "its run" : "their runs"}. An incident without runs can end although its job has not recovered`);
   }

@@ -21,7 +21,7 @@ const RESULTS = { completed: "", "under-way": "running", cancelled: "stopped" };
 function keptText(policy) {
   const [kind, days] = policy.split(":");
   const period = Number(days) > 0 ? `last ${plural(Number(days), "day")}` : "recent events";
-  return { latest: "current revisions", expire: period, "newer-than": `${period}, all IDs`, "drop-damaged": "undamaged events" }[kind] ?? policy;
+  return { latest: `current revisions${days ? `, ${period}` : ""}`, expire: period, "newer-than": `${period}, all IDs`, "drop-damaged": "undamaged events" }[kind] ?? policy;
 }
 
 /** @param {Row} run */

@@ -1,7 +1,7 @@
 // The retention setting, and a single compaction.
 
 import { ask } from "./api.js";
-import { dataBytes, estimate, freedBytes, previewWarnings, runningWarning } from "./compaction-preview.js";
+import { dataBytes, estimate, freedBytes, previewWarnings, readerTitle, runningWarning } from "./compaction-preview.js";
 import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { checkbox, field, formDialog, notes, radios, select, showFields } from "./forms.js";
@@ -15,7 +15,7 @@ import { duration, intervalText, whole } from "./time.js";
 const POLICIES = [
   { value: "expire", title: "Delete old events", hint: "This frees the most disk space." },
   { value: "newer-than", title: "Delete old events, but remember their IDs", hint: "Choose this if deleted events must not come back when a log is imported again." },
-  { value: "latest", title: "Keep only each event's newest revision", hint: "Earlier revisions are deleted, so you can no longer see who changed what." },
+  { value: "latest", title: "Keep only each event's newest revision", hint: "Earlier revisions are deleted once all sinks and subscriptions have read them, so you can no longer see who changed what." },
 ];
 /**
  * The policies that do not go by age.
@@ -28,7 +28,7 @@ const INTERVALS = [3600, 21_600, 86_400, 604_800];
 /** @param {string} policy */
 function policyText(policy) {
   const [kind, days] = policy.split(":");
-  if (kind === "latest") return "Daybook deletes the earlier revisions of each event, and keeps the newest";
+  if (kind === "latest") return `Daybook deletes the earlier revisions of each event, and keeps the newest${days ? ` and the history of the last ${plural(Number(days), "day")}` : ""}`;
   return `Daybook deletes ${kind === "expire" ? "" : "the content of "}the events that it recorded more than ${plural(Number(days), "day")} ago`;
 }
 
@@ -41,21 +41,26 @@ export function scheduleText({ policy, every_seconds: seconds, periods = [] }) {
 
 /** @param {string} policy to begin with; "" for none, because every choice destroys something @param {HTMLElement} [forExpiry] shown only for `expire` */
 function policyFields(policy, forExpiry) {
-  const [kind, count = "365"] = policy.split(":");
+  const [kind, count] = policy.split(":");
   const choice = radios("policy", "What to remove", POLICIES, kind);
   choice.querySelector("input")?.toggleAttribute("required", true);
-  const days = field("days", "Days to keep events", count, { ...DAYS, required: true });
+  const days = field("days", "Days to keep events", kind === "latest" ? "365" : count ?? "365", { ...DAYS, required: true });
+  const history = field("history", "Days of history to keep, for searches as of a past moment", kind === "latest" ? count : undefined, { ...DAYS, placeholder: "none" });
   const choose = (/** @type {string} */ value) => {
     showFields(days, value !== "" && value !== "latest");
+    showFields(history, value === "latest");
     if (forExpiry) showFields(forExpiry, value === "expire");
   };
   choice.onchange = (event) => choose(/** @type {HTMLInputElement} */ (event.target).value);
   choose(kind);
-  return [choice, days];
+  return [choice, days, history];
 }
 
 /** @param {FormData} given */
-const readPolicy = (given) => (given.get("policy") === "latest" ? "latest" : `${given.get("policy")}:${Number(given.get("days"))}`);
+function readPolicy(given) {
+  const days = given.get(given.get("policy") === "latest" ? "history" : "days");
+  return `${given.get("policy")}${days ? `:${Number(days)}` : ""}`;
+}
 
 /**
  * Ends a sentence that counts revisions.
@@ -140,6 +145,8 @@ export function runResult(run, nodes) {
   const [figures] = took.map((node) => node.compaction).filter(({ bytes_before: bytes }) => bytes > 0).sort((a, b) => b.bytes_before - a.bytes_before);
   const clocks = took.filter((node) => node.compaction.clock_ahead_ms !== undefined).map(({ id, compaction: { clock_ahead_ms: ahead } }) => (
     `Node ${id} took no part: its clock was ${duration(Math.abs(ahead) / 1000)} ${ahead < 0 ? "behind" : "ahead"}.`));
+  const names = (run.waited_for ?? []).map(readerTitle).join(", ");
+  const waits = run.revisions_spared ? [`It kept ${plural(run.revisions_spared, "outdated revision")} that ${names || "a reader"} had yet to read. A later compaction removes what is read by then.`] : [];
   const effect = took.find((node) => node.compaction.effect)?.compaction.effect;
   const ending = run.state === "completed" ? "is complete" : run.state === "cancelled" ? "was stopped" : `did not complete (${run.state})`;
   const expired = figures?.events_expired ?? 0;
@@ -148,7 +155,7 @@ export function runResult(run, nodes) {
   const removed = typeof count === "number" ? `: ${plural(count, "revision")} removed${effectText(effect, freed, expired, false)}`
     : ". It is not known how much it removed. Settings > Changes lists the segments that it changed.";
   return { count, freed, text: `The compaction of ${whole(run.started_at)}, which ${PURPOSES[run.policy] ?? "deletes old events"}, ${ending}${removed}`,
-    causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
+    causes: [...clocks, ...waits, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
 }
 
 /**
@@ -182,9 +189,9 @@ export async function changeSetting(pageSignal) {
   const shorter = make("details", { open: periods.size > 0 }, make("summary", null, "Delete the events of some applications sooner"),
     make("div", { class: "side-by-side" }, slugs.map((slug) => field(`period:${slug}`, slug, periods.get(slug), { ...DAYS, placeholder: "as above" }))));
   const intervals = [...new Set([...INTERVALS, stored.every_seconds])].sort((a, b) => a - b);
-  const [choice, days] = policyFields(stored.policy, shorter);
+  const [choice, days, history] = policyFields(stored.policy, shorter);
   const every = select("every", "Compact", intervals.map((seconds) => [String(seconds), `Every ${intervalText(seconds)}`]), String(stored.every_seconds));
-  return previewDialog("How long events are kept", [choice, make("div", { class: "side-by-side" }, days, every), shorter], async (given, report, signal) => {
+  return previewDialog("How long events are kept", [choice, make("div", { class: "side-by-side" }, days, history, every), shorter], async (given, report, signal) => {
     const setting = { policy: readPolicy(given), every_seconds: Number(given.get("every")),
       periods: slugs.filter((slug) => given.get(`period:${slug}`)).map((slug) => `${slug}:${Number(given.get(`period:${slug}`))}`) };
     const { removed, parts } = await dryRun("/v1/retention", setting, report, signal);

@@ -62,7 +62,7 @@ function describeSchedule(schedule, cluster) {
   return [make("p", null, scheduleText(schedule), own ? ` For ${own.application} the period is ${plural(own.days, "day")}.` : periodCount > 0 && ` Shorter periods apply to ${plural(periodCount, "application")}.`),
     make("p", { class: "soft" }, source === "flags" && policy && "This is set in the server's start options. ", next && `The next compaction is on ${whole(next)}. `, policy && oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
     notes([suspendedBy === "restore" && "Nothing is removed since a backup was restored. Add any holds that are missing, then use “Set how long” to resume.",
-      suspendedBy === "upgrade" && "Old events are not deleted until you run `daybook upgrade finish`.",
+      suspendedBy === "upgrade" && "Nothing is deleted until you run `daybook upgrade finish`.",
       isPaused && "The newest event was recorded more than 5 minutes ahead of the server's clock. No old events are removed until the clock has caught up.",
       schedule.held_back && `The clock jumped or Daybook was off for a while. As a precaution, only events from before ${whole(schedule.time_bound)} are removed for now.`,
       schedule.held_back && !isPaused && `If the clock is right, catch up: ${source === "setting" ? "save the setting again" : "use “Compact” on the Cluster tab with the same choice"}.`,

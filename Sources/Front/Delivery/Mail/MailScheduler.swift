@@ -298,7 +298,8 @@ extension MailReport {
         case .witnessConflict, .target, .finding: nil
         case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
         case .keepNotices, .targetTested: nil
-        case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed: nil
+        case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed, .revisionsLost:
+            nil
         }
     }
 }

@@ -4,12 +4,15 @@ package import Records
 package struct RemovedView: StatusObject {
     package var revisions: UInt64?
     package var freedBytes: Int64?
+    /// The revisions that `latest` kept only because they were unread.
+    package var spared: UInt64 = 0
 
     package init() {}
 
     package mutating func code(_ coder: inout some StatusCoder) {
         coder.member("revisions_removed", &revisions)
         coder.member("bytes_freed", &freedBytes)
+        coder.member("revisions_spared", &spared, unless: 0)
     }
 }
 

@@ -10,6 +10,8 @@ package struct CompactionView: StatusObject {
         package var segments: UInt64 = 0
         package var doneSegments: UInt64 = 0
         package var removed: RemovedView = .init()
+        /// The readers for which it spared revisions. Only administrators of the cluster see them.
+        package var waitedFor: [ReaderLossView] = []
 
         package init() {}
 
@@ -21,6 +23,7 @@ package struct CompactionView: StatusObject {
             coder.member("segments", &segments)
             coder.member("done_segments", &doneSegments)
             removed.code(&coder)
+            coder.member("waited_for", &waitedFor, unless: [])
         }
     }
 

@@ -14,7 +14,7 @@ package struct UnreadView: StatusObject {
     }
 }
 
-/// A sink or subscription that would lose unread revisions by a compaction.
+/// A sink or subscription with unread revisions that a compaction removes, or spares for it.
 package struct ReaderLossView: StatusObject {
     package var kind: String = ""
     package var name: String = ""
@@ -22,6 +22,13 @@ package struct ReaderLossView: StatusObject {
     package var revisions: UInt64 = 0
     /// False if `revisions` is an upper bound.
     package var isExact: Bool = true
+    /// Only after a run, and while the reader has yet to read the first revision that was spared: since when it could have.
+    package var unreadSince: Timestamp?
+
+    /// Such as "subscription copy of billing".
+    package var title: String {
+        "\(kind) \(name)\(application.isEmpty ? "" : " of \(application)")"
+    }
 
     package init() {}
 
@@ -31,5 +38,6 @@ package struct ReaderLossView: StatusObject {
         coder.member("application", &application)
         coder.member("revisions", &revisions)
         coder.member("exact", &isExact)
+        coder.optional("unread_since", &unreadSince)
     }
 }

@@ -2,7 +2,8 @@ import Records
 
 // Invariants that it checks:
 // - every selected event before a sink's position was accepted by the receiver, is listed as
-//   skipped for a true cause, was dismissed, or was compacted and a notification says so
+//   skipped for a true cause, was dismissed, or was compacted by age and a notification says so
+// - `latest` removes nothing that a sink has yet to get
 // - a request leaves out no selected event before its last one, and has no other events
 // - a sink has one attempt at a time, whichever gateways make them
 // - no attempt begins with the content of an event that was erased some seconds ago
@@ -12,15 +13,16 @@ import Records
 struct DeliveryCheck {
     /// A gateway may be 3 s out of date, on a clock that is slow and behind a network.
     static let erasureNanoseconds: UInt64 = 3_500_000_000
-    /// A compaction that ends so soon after a creation or rewind was decided before it.
-    static let compactionNanoseconds: UInt64 = 3_000_000_000
     static let refusalLimit: Int = 5
 
     struct Event {
         /// nil for an administrative event.
         let application: String?
         var erasedAt: Instant?
-        var compactedAt: Instant?
+        /// The COMPACT_DONE entry that removed it.
+        var compactedBy: LogIndex?
+        /// Whether `latest` removed it.
+        var wasOutdated: Bool = false
     }
 
     struct Request {
@@ -48,7 +50,7 @@ struct DeliveryCheck {
         /// An erased event is owed as a stub, unless conditions or a compaction stand in the way.
         func owes(_ event: Event) -> Bool {
             guard event.erasedAt != nil else { return matches(event) }
-            return application == nil && event.compactedAt == nil
+            return application == nil && event.compactedBy == nil
         }
     }
 
@@ -58,8 +60,8 @@ struct DeliveryCheck {
         var row: SubscriptionRow
         /// Those that were in force since the last comparison, the current one last.
         var selections: [Selection]
-        /// When it was created or last rewound.
-        var startedAt: Instant
+        /// The entry that created it, or last rewound or updated it.
+        var startedAt: LogIndex
         /// Events before it have been looked at.
         var position: Int
         /// Those among them that the receiver lacks.
@@ -86,7 +88,7 @@ struct DeliveryCheck {
     // MARK: The log
 
     /// Takes a committed change, after the events of its entry.
-    mutating func apply(_ change: DirectoryChange, now: Instant) {
+    mutating func apply(_ change: DirectoryChange, at entry: LogIndex) {
         switch change {
         case .createSubscription(let row):
             guard let sink = row.sink else { return }
@@ -94,18 +96,19 @@ struct DeliveryCheck {
             (byID[row.id], byAddress[sink.address]) = (accounts.count, accounts.count)
             accounts.append(
                 Account(
-                    row: row, selections: [Selection(row)], startedAt: now,
+                    row: row, selections: [Selection(row)], startedAt: entry,
                     position: min(Int(row.position.value), events.count)))
         case .changeSink(let id, let change):
-            if let index = byID[id] { apply(change, to: index, now: now) }
+            if let index = byID[id] { apply(change, to: index, at: entry) }
         default: break
         }
     }
 
-    private mutating func apply(_ change: SinkChange, to index: Int, now: Instant) {
+    private mutating func apply(_ change: SinkChange, to index: Int, at entry: LogIndex) {
         switch change {
         case .update(let update):
             reached.append(.sinkUpdated)
+            accounts[index].startedAt = entry
             update.apply(to: &accounts[index].row)
             accounts[index].selections.append(Selection(accounts[index].row))
             if let address = update.address { byAddress[address] = index }
@@ -118,7 +121,7 @@ struct DeliveryCheck {
             }
             reached.append(.sinkRewound)
             accounts[index].position = from
-            accounts[index].startedAt = now
+            accounts[index].startedAt = entry
             accounts[index].missing.removeAll { $0 >= from }
             accounts[index].accepted = accounts[index].accepted.filter { $0 < from }
         case .dismiss(let sequences): accounts[index].dismissed.append(sequences)
@@ -183,7 +186,7 @@ struct DeliveryCheck {
     ) throws(Violation) -> Bool {
         let isTrue: Bool =
             cause == .passed ? sequence < account.passedUntil : account.refused.contains(sequence)
-        guard isTrue || events[sequence].compactedAt != nil else {
+        guard isTrue || events[sequence].compactedBy != nil else {
             throw Violation(
                 "\(account.row.name) lists sequence \(sequence) as \(cause): it was not")
         }
@@ -194,11 +197,12 @@ struct DeliveryCheck {
         of sequence: Int, in account: Account, isNotified: Bool
     ) throws(Violation) {
         let name: String = account.row.name
-        guard let compactedAt = events[sequence].compactedAt else {
+        guard let compactedBy = events[sequence].compactedBy else {
             throw Violation("\(name) is past sequence \(sequence), which it neither sent nor lists")
         }
-        guard compactedAt.nanoseconds(since: account.startedAt) > Self.compactionNanoseconds else {
-            return
+        guard compactedBy > account.startedAt else { return }
+        guard !events[sequence].wasOutdated else {
+            throw Violation("latest removed sequence \(sequence) before \(name) had it")
         }
         guard isNotified else {
             throw Violation("\(name) lost sequence \(sequence) to a compaction, and nobody is told")
@@ -244,7 +248,7 @@ struct DeliveryCheck {
             throw Violation("\(account.row.name) sends sequence \(sequence), which is not selected")
         }
         for sequence in min(account.position, last)..<last
-        where account.owes(events[sequence]) && events[sequence].compactedAt == nil {
+        where account.owes(events[sequence]) && events[sequence].compactedBy == nil {
             guard account.accepted.contains(sequence) || request.sequences.contains(sequence) else {
                 throw Violation("\(account.row.name) sends sequence \(last) before \(sequence)")
             }

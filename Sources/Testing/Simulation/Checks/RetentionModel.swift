@@ -38,6 +38,8 @@ package struct RetentionModel {
     private(set) var erased: [[UInt8]: Erased] = [:]
     /// Sequences that a policy took away.
     private(set) var compacted: Set<Int> = []
+    /// Those that `latest` took.
+    private(set) var takenAsOutdated: Set<Int> = []
     /// Those of which nobody can tell any more who wrote them.
     private(set) var anonymous: Set<Int> = []
     private(set) var expiry: ExpiryModel = .init()
@@ -131,8 +133,21 @@ package struct RetentionModel {
         case .deleteUser(let id):
             deletedUsers.insert(id)
             if rules >= .v3 { deleteUsers(at: header.index) }
+        case .createSubscription(let row): startReader(at: row.position)
+        case .resetSubscription(_, let start), .changeSink(_, .resume(let start)):
+            startReader(at: start)
+        case .changeSink(_, .update): startReader(at: .zero)
         default: break
         }
+    }
+
+    private mutating func startReader(at start: Sequence) {
+        guard rules.compactsAroundReaders, let step = open, step.compaction.isStepOfRun,
+            !step.isDone,
+            start < step.compaction.cut
+        else { return }
+        open = nil
+        reached.append(.compactionVoidedByChange)
     }
 
     /// Users were deleted, here or before the rules that say what becomes of them.
@@ -262,7 +277,7 @@ package struct RetentionModel {
         of order: CompactionOrder, isScheduled: Bool, at header: EntryHeader
     ) {
         if run == nil { boundWithoutRun = highestBound }
-        guard order.policy.isByAge else { return }
+        guard order.hasPeriod else { return }
         let bound = header.timestamp.microseconds - Int64(order.keptMicroseconds)
         if isScheduled, hasScheduledRun {
             longestScheduledAdvance = max(longestScheduledAdvance, bound - highestBound)
@@ -281,7 +296,7 @@ package struct RetentionModel {
         guard count > 0 else { return }
         run = Run(
             policy: order.policy, cut: ends.last ?? .zero,
-            timeBound: order.policy.isByAge
+            timeBound: order.hasPeriod
                 ? header.timestamp.advanced(byMicroseconds: -Int(bound))
                 : Timestamp(microseconds: .max),
             segmentCount: count,
@@ -334,7 +349,9 @@ package struct RetentionModel {
         var newest: [[UInt8]: Int] = [:]
         var newestOfOwner: [[UInt8]: Int] = [:]
         for sequence in 0..<cut
-        where !rows[sequence].isAdministration && expiry.expired[sequence] == nil {
+        where !rows[sequence].isAdministration && expiry.expired[sequence] == nil
+            && rows[sequence].recordedAt < compaction.timeBound
+        {
             newest[rows[sequence].uniqueID] = sequence
             if !rows[sequence].isForeign { newestOfOwner[rows[sequence].uniqueID] = sequence }
         }
@@ -343,12 +360,16 @@ package struct RetentionModel {
             let stays = (row.isForeign ? newest : newestOfOwner)[row.uniqueID]
             guard !row.isAdministration, erased[row.uniqueID]?.index ?? open.index >= open.index,
                 expiry.expired[sequence] == nil, row.recordedAt < compaction.timeBound,
-                run.policy == .newerThan || stays != sequence
+                run.policy == .newerThan || stays != sequence,
+                !compaction.unread.contains(where: { $0.contains(Sequence(UInt64(sequence))) })
             else { continue }
             if open.held.contains(row.uniqueID) {
                 reached.append(.holdKeptEvent)
             } else {
-                if compacted.insert(sequence).inserted { takenBy[sequence] = open.index }
+                if compacted.insert(sequence).inserted {
+                    takenBy[sequence] = open.index
+                    if run.policy == .latest { takenAsOutdated.insert(sequence) }
+                }
                 if !open.keepsWriters { anonymous.insert(sequence) }
             }
         }
@@ -382,6 +403,7 @@ package struct RetentionModel {
         erasedBy = erasedBy.filter { $0.value <= kept }
         for (sequence, index) in takenBy where index > kept {
             compacted.remove(sequence)
+            takenAsOutdated.remove(sequence)
             anonymous.remove(sequence)
             takenBy[sequence] = nil
         }

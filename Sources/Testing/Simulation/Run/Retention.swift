@@ -63,8 +63,12 @@ extension Simulation {
     private func drawOrder() -> CompactionOrder {
         let sealsFirst = workload.random.chance(70)
         if options.expires, workload.random.chance(60) { return drawExpiry(sealsFirst: sealsFirst) }
-        guard workload.random.chance(25) else {
-            return CompactionOrder(policy: .latest, sealsFirst: sealsFirst)
+        guard workload.random.chance(options.hasSinks ? 50 : 25) else {
+            let hasPeriod = options.hasSinks && workload.random.chance(40)
+            return CompactionOrder(
+                policy: .latest,
+                keptMicroseconds: hasPeriod ? workload.random.below(30_000_000) : 0,
+                sealsFirst: sealsFirst)
         }
         return CompactionOrder(
             policy: .newerThan, keptMicroseconds: workload.random.below(6_000_000),

@@ -125,6 +125,7 @@ package final class Simulation {
     private static func settings(_ options: SimulationOptions) throws -> ReplicaSettings {
         var settings = ReplicaSettings()
         settings.checksSkippedChores = true
+        settings.readerFilter = { row, _ in SinkOperator.filter(of: row) }
         settings.consensus.electionTimeoutNanoseconds = options.electionTimeout
         settings.consensus.heartbeatNanoseconds = options.heartbeat
         settings.consensus.maxEntriesPerAppend = options.maxEntriesPerAppend

@@ -102,7 +102,7 @@ extension Simulation {
         }
         for command in delivery.log.commands[commandCount...] {
             if case .directory(let change) = command.change {
-                delivery.check.apply(change, now: now)
+                delivery.check.apply(change, at: entry.header.index)
             }
         }
         guard entry.header.kind == .erase || delivery.log.retention.doneCount > doneCount else {
@@ -112,8 +112,9 @@ extension Simulation {
         for (sequence, row) in delivery.log.rows.enumerated() where !row.isAdministration {
             var event: DeliveryCheck.Event = delivery.check.events[sequence]
             if retention.erased[row.uniqueID] != nil { event.erasedAt = event.erasedAt ?? now }
-            if retention.compacted.contains(sequence) {
-                event.compactedAt = event.compactedAt ?? now
+            if retention.compacted.contains(sequence), event.compactedBy == nil {
+                event.compactedBy = entry.header.index
+                event.wasOutdated = retention.takenAsOutdated.contains(sequence)
             }
             delivery.check.events[sequence] = event
         }

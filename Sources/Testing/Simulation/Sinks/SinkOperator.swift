@@ -15,6 +15,9 @@ struct SinkOperator {
 
     static func filter(of row: SubscriptionRow) -> EventFilter {
         var filter = EventFilter()
+        if row.sink?.options.contains(.administration) == true {
+            filter.resources = .allAdministration
+        }
         if let application = application(of: row) {
             filter.values = [AttributeValue(.application, Array(application.utf8))]
         }

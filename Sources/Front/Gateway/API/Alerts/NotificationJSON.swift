@@ -64,9 +64,8 @@ extension Notification {
 
     /// The log's text for slow mail names Mandrill, whichever service delivers.
     var shownReason: String {
-        if state == .sinkCompacted || state == .subscriptionCompacted, let sequence {
-            return
-                "revisions were removed before it had read them, the first at sequence \(sequence) or later"
+        if isUncountedLoss, let sequence {
+            return "it had not read the compacted segments from sequence \(sequence) on"
         }
         if mayBeWatchLimit {
             return "the limit of \(MailLimits.olderWatches) watches is reached, or \(reason)"
@@ -117,9 +116,11 @@ extension Notification {
         case .filesRepaired: "A node's files were altered. It has repaired them from its peers."
         case .filesAltered: "A node's files were altered, and it has not been able to repair them."
         case .sinkRefused: "A sink's receiver refused events, and they were skipped."
-        case .sinkCompacted: "A compaction removed revisions that a sink may not have delivered."
+        case .sinkCompacted where isUncountedLoss, .subscriptionCompacted where isUncountedLoss:
+            "A compaction may have removed revisions that a sink or subscriber had not read."
+        case .sinkCompacted: "A compaction removed revisions that a sink had not delivered."
         case .subscriptionCompacted:
-            "A compaction removed revisions that a subscriber may not have read."
+            "A compaction removed revisions that a subscriber had not read."
         }
     }
 }

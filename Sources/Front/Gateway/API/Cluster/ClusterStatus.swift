@@ -38,6 +38,8 @@ package enum ClusterStatus {
         }
         if let access {
             if access.knowsOwners { addAccess(access, targets, at: time, to: &view) }
+            let awaited = ClusterTopology(nodes).leader?.storage.compaction.removed?.readers ?? []
+            view.compaction?.run?.waitedFor = awaited.compactMap { ListedReaders.view($0, access) }
             view.limits = LimitStatus.views(access, nodes, at: time)
         }
         view.doubtedSettings = warnings.map(doubtedSetting)

@@ -21,6 +21,7 @@ enum CompactionJSON {
             (run.startedAt, run.segments, run.doneSegments) = ($0.startedAt, $0.segments, $0.done)
             run.removed.revisions = status.removed?.revisions
             run.removed.freedBytes = status.removed?.freedBytes
+            run.removed.spared = status.removed?.spared ?? 0
             return run
         }
         view.doneThrough = status.doneThrough.value

@@ -3,6 +3,10 @@ import Records
 
 /// The validated parameters of `POST /v1/compactions`.
 struct CompactionRequest {
+    static let upgradeAdvice: String =
+        "latest runs only after `daybook upgrade finish` if it has a period, or if there are sinks "
+        + "or subscriptions: until then it cannot spare revisions"
+
     /// The policy as the client wrote it, for the administrative event.
     let policy: String
     let order: CompactionOrder
@@ -11,8 +15,9 @@ struct CompactionRequest {
     let from: UInt64
 
     init(
-        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, rules: LogRules
+        _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) {
+        let rules = state.logRules
         policy = Self.policy(&parameters)
         let order = CompactionOrder(byHand: policy) ?? Self.order(policy, &parameters)
         if order?.policy == .expire, rules < .v4 {
@@ -23,9 +28,19 @@ struct CompactionRequest {
                 .policy, .notAllowed, "drop-damaged only after `daybook upgrade finish`")
         }
         isDryRun = parameters.flag(.dryRun) ?? false
+        if let order { Self.requireRules(for: order, isPreview: isDryRun, &parameters, state) }
         from = Self.from(&parameters, bytes)
         guard let order, parameters.faults.isEmpty else { throw Refusal.judging(parameters.faults) }
         self.order = order
+    }
+
+    /// Records a parameter error if `order` has to wait for the upgrade. Plain `latest` still has a preview.
+    static func requireRules(
+        for order: CompactionOrder, isPreview: Bool, _ parameters: inout ParameterReader,
+        _ state: GatewayState
+    ) {
+        guard state.needsUpgrade(for: order), order.hasPeriod || !isPreview else { return }
+        parameters.fault(.policy, .notAllowed, upgradeAdvice)
     }
 
     /// Parses a policy. If it is invalid, records a parameter error and returns nil.

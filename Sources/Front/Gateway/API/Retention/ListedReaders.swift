@@ -5,8 +5,6 @@ import Records
 
 /// The sinks and subscriptions that a caller may be told about before a compaction.
 struct ListedReaders {
-    /// A preview checks the conditions of so many readers, those that are furthest behind.
-    private static let filterLimit: Int = 256
     /// The id under which a preview counts the runs of open incidents. No reader has an empty name.
     static let incidentsID: SubscriptionID = .init("", of: "")
 
@@ -32,14 +30,9 @@ struct ListedReaders {
     ) -> RequestPlan {
         var scopes: [ReaderScope]?
         if state.logRules.previewsReaderLosses {
-            let rows = ListedReaders(request, state).all.sorted { $0.position < $1.position }
-            scopes = rows.enumerated().map { offset, row in
-                let skipped = row.sink?.history.skipped.map(\.sequences) ?? []
-                let isChecked = offset < filterLimit || row.sink != nil
-                return ReaderScope(
-                    id: row.id, unread: skipped + [row.position..<Sequence.greatest],
-                    filter: isChecked ? SubscriptionFilter.revisions(of: row, state) : nil)
-            }
+            // A run that has to wait for the upgrade costs no reader anything.
+            let rows = state.needsUpgrade(for: order) ? [] : ListedReaders(request, state).all
+            scopes = ReaderScope.losses(of: rows) { SubscriptionFilter.revisions(of: $0, state) }
             if request.reachesAll(("monitors", "index"), state) {
                 scopes? += incidentScopes(state.directory?.monitors.incidents.open ?? [])
             }
@@ -63,11 +56,32 @@ struct ListedReaders {
     /// nil if the reader was deleted meanwhile.
     static func view(_ loss: ReaderLoss, _ state: GatewayState) -> ReaderLossView? {
         guard let row = state.directory?.subscription(loss.id) else { return nil }
+        var view = view(row, revisions: loss.revisions)
+        view.isExact = loss.isExact
+        return view
+    }
+
+    /// A reader that the newest run waited for; nil if it was deleted since.
+    static func view(_ reader: AffectedReader, _ directory: Directory) -> ReaderLossView? {
+        guard let row = directory.subscription(reader.id) else { return nil }
+        var view = view(row, revisions: reader.revisions)
+        if row.firstUnread(in: reader.sequences) == reader.sequences.lowerBound {
+            view.unreadSince = max(reader.firstRecordedAt, row.createdAt, row.resetAt ?? .absent)
+        }
+        return view
+    }
+
+    private static func view(_ row: SubscriptionRow, revisions: UInt64) -> ReaderLossView {
         var view = ReaderLossView()
         (view.kind, view.name) = (row.sink == nil ? "subscription" : "sink", row.name)
-        view.application = row.sink == nil ? row.application : ""
-        (view.revisions, view.isExact) = (loss.revisions, loss.isExact)
+        (view.application, view.revisions) = (row.sink == nil ? row.application : "", revisions)
         return view
+    }
+}
+
+extension GatewayState {
+    func needsUpgrade(for order: CompactionOrder) -> Bool {
+        order.needsUpgrade(from: logRules, hasReaders: directory?.subscriptions.isEmpty == false)
     }
 }
 

@@ -30,6 +30,7 @@ enum RetentionJSON {
                     ] + CompactionJSON.figures))), .required("next", .nullable(.integer())),
         .optional("effect", .of(CompactionEffectView.self)),
         .optional("readers", .array(.of(ReaderLossView.self))),
+        .optional("waits_for", .array(.of(ReaderLossView.self))),
         .optional("incidents_affected", .integer()),
         .optional("events_dropped", .integer()),
         .optional(
@@ -104,7 +105,13 @@ enum RetentionJSON {
         }
         if let losses = estimate.readers {
             object.name("readers", to: &body)
-            losses.compactMap { ListedReaders.view($0, state) }.appendJSON(to: &body)
+            losses.filter { !$0.isSpared }.compactMap { ListedReaders.view($0, state) }.appendJSON(
+                to: &body)
+            let awaited = losses.filter(\.isSpared).compactMap { ListedReaders.view($0, state) }
+            if !awaited.isEmpty {
+                object.name("waits_for", to: &body)
+                awaited.appendJSON(to: &body)
+            }
             let incidents = losses.filter { $0.id == ListedReaders.incidentsID }
                 .reduce(UInt64(0)) { $0.saturatingAdd($1.revisions) }
             if incidents > 0 { object.member("incidents_affected", incidents, to: &body) }

@@ -18,8 +18,7 @@ enum RetentionRoutes {
         response: .json(.either([RetentionJSON.runSchema, RetentionJSON.estimateSchema]))
     ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
-        let asked = try CompactionRequest(
-            &request.parameters, bytes, rules: state.logRules)
+        let asked = try CompactionRequest(&request.parameters, bytes, state)
         if asked.isDryRun {
             return ListedReaders.preview(asked.order, from: asked.from, request, state)
         }
@@ -65,11 +64,12 @@ enum RetentionRoutes {
             .sequence(
                 "rewritten_bytes", "the preview's bytes_after of the segments that lose revisions"),
             .sequence("freed_bytes", "the bytes by which the data would shrink"),
-            .query("counted", .flag, "leave out the readers for which the preview has counts"),
+            .query("counted", .flag, "changes nothing: only a preview names readers"),
         ],
         response: .json(CompactionWarnings.schema)
     ) { request, _, state, _ throws(Refusal) in
-        .readLog(try CompactionWarnings(request, state))
+        let warnings = try CompactionWarnings(request, state)
+        return .withStatus(showsAddresses: false) { warnings.response($0) }
     }
 
     static let listHolds: Route = .init(

@@ -27,6 +27,10 @@ struct RetentionSettingRequest {
         var periods: [ApplicationPeriod] = []
         if let cluster { periods = Self.periods(texts, within: cluster, &parameters, state) }
         isConfirmed = parameters.flag(.confirm) ?? false
+        if let cluster {
+            CompactionRequest.requireRules(
+                for: cluster, isPreview: !isConfirmed, &parameters, state)
+        }
         from = CompactionRequest.from(&parameters, bytes)
         guard let cluster, let seconds, parameters.faults.isEmpty else {
             throw Refusal.judging(parameters.faults)

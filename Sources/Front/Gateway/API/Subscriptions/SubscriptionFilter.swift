@@ -1,10 +1,10 @@
 import Bytes
 import ExportFormat
-import Ledger
+package import Ledger
 import PeerWire
 import Queries
 package import Records
-import Times
+package import Times
 
 /// Which events a subscription or sink selects: its `filters`, `search.term` and `q`.
 package struct SubscriptionFilter {
@@ -66,8 +66,13 @@ package struct SubscriptionFilter {
     package static func filter(
         of row: SubscriptionRow, _ state: GatewayState
     ) throws(StoredConditionError) -> EventFilter {
+        try filter(of: row, state.times(of: row.application))
+    }
+
+    private static func filter(
+        of row: SubscriptionRow, _ times: TimeReading
+    ) throws(StoredConditionError) -> EventFilter {
         var parameters = ParameterReader(route: SubscriptionRoutes.create)
-        let times = state.times(of: row.application)
         var filter = parse(row.filters, row.term, times, &parameters)
         guard parameters.faults.isEmpty,
             let query = try? EventQuery(parsing: row.query, now: nil, times: times)
@@ -82,11 +87,19 @@ package struct SubscriptionFilter {
 
     /// The revisions that the row's reader gets; nil if its conditions cannot be parsed.
     static func revisions(of row: SubscriptionRow, _ state: GatewayState) -> EventFilter? {
-        guard var filter = try? filter(of: row, state) else { return nil }
+        revisions(of: row, state.directory, zones: state.zones)
+    }
+
+    /// The same without a gateway, for a node's compaction.
+    package static func revisions(
+        of row: SubscriptionRow, _ directory: Directory?, zones: TimeZones
+    ) -> EventFilter? {
+        let application = directory?.application(row.application)
+        let times = TimeReading(application?.times ?? TimeConventions(), zones: zones)
+        guard var filter = try? filter(of: row, times) else { return nil }
         filter.wantsRemovals = false
         filter.reach = EventReach(
-            auditEvents: row.reach, administration: row.reach,
-            of: state.directory?.application(row.application))
+            auditEvents: row.reach, administration: row.reach, of: application)
         if row.sink?.options.contains(.administration) == true {
             filter.resources = .allAdministration
         }
