@@ -287,7 +287,7 @@ let package = Package(
         tests(of: "JSON", imports: ["Bytes"]),
         tests(
             of: "EventFiles",
-            imports: ["Bytes", "Compression", "ImportSuggestions", "JSON", "Records"]),
+            imports: ["Bytes", "Compression", "ImportSuggestions", "JSON", "Records", "Times"]),
         tests(
             of: "Records", imports: ["Bytes", "Crypto", "JSON", "Queries", "Times"],
             resources: [.copy("Golden")]),

@@ -2,6 +2,7 @@ import Bytes
 import Records
 import Sampling
 import Testing
+import Times
 
 @testable import EventFiles
 

@@ -3,6 +3,7 @@ import Sampling
 import Testing
 
 @testable import EventFiles
+@testable import Times
 
 struct MonthDateTests {
     /// Long and short names of each language, from January on.

@@ -60,9 +60,9 @@ import Testing
         #expect(HostRuns.minutesAhead(of: now, at: .absent) == 0)
     }
 
-    @Test func `ten first posts in a row are a doubt, until the directory has it`() throws {
+    @Test func `five first posts in a row are a doubt, until the directory has it`() throws {
         var gateway = Self.gateway()
-        for _ in 0..<9 { try Self.post(&gateway, -5 * 3_600) }
+        for _ in 0..<4 { try Self.post(&gateway, -5 * 3_600) }
         // Neither says anything: one was there, one is a later revision, one is another host's.
         try Self.post(&gateway, -5 * 3_600, verdict: .duplicate)
         try Self.post(&gateway, 0, revision: 2)
@@ -91,9 +91,9 @@ import Testing
         seconds: Int, zone: String, stop: Int?
     ) throws {
         var gateway = Self.gateway()
-        for _ in 0..<9 { try Self.post(&gateway, 3_600) }
+        for _ in 0..<4 { try Self.post(&gateway, 3_600) }
         try Self.post(&gateway, seconds, zone: zone, stop: stop)
-        for _ in 0..<9 { try Self.post(&gateway, 3_600) }
+        for _ in 0..<4 { try Self.post(&gateway, 3_600) }
         #expect(Self.doubts(&gateway) == [])
         try Self.post(&gateway, 3_600)
         #expect(Self.doubts(&gateway) == [60])

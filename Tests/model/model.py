@@ -87,7 +87,7 @@ class Entry:
     @property
     def duration(self):
         stop = self.content.get("stop_time")
-        return times.parse(stop) - self.start if stop else None
+        return max(times.parse(stop) - self.start, 0) if stop else None
 
     def is_stop_of(self, other: "Entry") -> bool:
         return self.duration is not None and other.duration is None and self.start == other.start

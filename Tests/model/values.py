@@ -79,6 +79,8 @@ def content(world, unique_id):
         seconds = random.choice((0, 0, 0.25, 1, 1.5, 60, 3600, 10**12 if is_edge(world) else 2))
         if random.random() < 0.3:
             seconds = 10 ** random.uniform(-3, 6)
+        elif start in times.ORDINARY and random.random() < 0.05:
+            seconds = -0.25
         event["stop_time"] = times.to_text(min(start + int(seconds * times.SECOND), times.LAST))
     if random.random() < 0.85:
         event["notes"] = [secret(unique_id), *drawn_notes.draw(random)]

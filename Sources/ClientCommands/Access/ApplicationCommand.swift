@@ -54,7 +54,8 @@ package enum ApplicationCommand {
         "time-zone", "ZONE",
         "zone of times that have no offset, such as Europe/Vienna (initially UTC)")
     private static let dateOrder: Flag = .value(
-        "date-order", "ORDER", "order of numeric dates: mdy, dmy or ymd (initially mdy)")
+        "date-order", "ORDER",
+        "order of numeric dates: mdy, dmy or ymd (initially detected for each post)")
 
     static func list(_ arguments: Arguments) throws -> ExitCode {
         try DirectoryCall.list(

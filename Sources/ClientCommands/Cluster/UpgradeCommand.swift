@@ -44,7 +44,9 @@ package enum UpgradeCommand {
         let request = HTTPRequest(method: "POST", target: "/v1/cluster/upgrade")
         do {
             let code = try HTTPClient.show(request, arguments, describeRules)
-            if !arguments.isSet("json") { try showAccess(try HTTPClient(arguments)) }
+            let client = try HTTPClient(arguments)
+            try ChosenDateOrders.restore(client)
+            if !arguments.isSet("json") { try showAccess(client) }
             return code
         } catch let failure as CommandFailure where failure.isNotFound {
             throw olderGateway

@@ -118,7 +118,8 @@ package struct ChangeEffect {
         case .pauseSink(let id, _), .changeSink(let id, _):
             self = updating("") { $0.subscription(id)?.settings }
         case .monitor(let change): self.init(of: change, in: directory.monitors)
-        case .mail, .useSessions, .useSubscriptions, .leases, .knowOwners, .backup, .invitation,
+        case .mail, .useSessions, .useSubscriptions, .leases, .knowOwners, .unsetDateOrders,
+            .backup, .invitation,
             .setClock:
             self.init("")
         }

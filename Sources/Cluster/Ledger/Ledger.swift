@@ -260,6 +260,7 @@ package struct Ledger {
         }
         begin(genesis, origin: genesis.clusterID)
         if rules.version >= .v3 { directory.beginWithOwners() }
+        if rules.version.hasDefaultTimes { directory.begin(inZone: genesis.timeZone) }
         directory.insert(genesis.administrator)
     }
 

@@ -54,6 +54,9 @@ extension Ledger {
             retention.deletedUsers(at: seal.index)
             directory.raise()
         }
+        if rules.version.hasDefaultTimes, !known.version.hasDefaultTimes {
+            directory.unsetDateOrders()
+        }
     }
 }
 

@@ -105,6 +105,7 @@ extension Ledger {
         if format >= .sixthRules { readerRestart?.append(to: &bytes) }
         if format >= .eighthRules { retention.account?.append(to: &bytes) }
         if format >= .eighthRules { directory.clockReading?.append(to: &bytes) }
+        if format >= .ninthRules { directory.appendDefaultTimes(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
             bytes += [Self.inheritedKeyTag] + inheritedKey
         }
@@ -165,6 +166,7 @@ extension Ledger {
         if format >= .sixthRules { readerRestart = try ReaderRestart.read(&cursor, bytes) }
         if format >= .eighthRules { retention.account = try RunAccount.read(&cursor, bytes) }
         if format >= .eighthRules { directory.clockReading = try ClockReading(&cursor, bytes) }
+        if format >= .ninthRules { try directory.readDefaultTimes(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
         {
             inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())

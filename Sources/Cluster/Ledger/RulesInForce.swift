@@ -49,6 +49,9 @@ extension Ledger {
             retention.deletedUsers(at: header.index)
             derive(.knowOwners, at: header.timestamp)
         }
+        if version.hasDefaultTimes, !rules.version.hasDefaultTimes {
+            derive(.unsetDateOrders, at: header.timestamp)
+        }
         rules = RulesInForce(version, since: header.index)
     }
 }

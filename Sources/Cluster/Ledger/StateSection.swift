@@ -29,4 +29,5 @@ enum StateSection: UInt8 {
     case readerRestart = 170
     case runAccount = 171
     case clockReading = 172
+    case defaultTimes = 190
 }

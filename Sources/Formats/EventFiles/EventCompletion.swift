@@ -2,6 +2,7 @@ import Bytes
 import Crypto
 import JSON
 import Records
+import Times
 
 /// A value for events that have none, as `--set` takes it.
 package struct EventConstant: Equatable, Sendable {
@@ -39,7 +40,7 @@ package struct EventConstant: Equatable, Sendable {
 }
 
 /// Adds to an event what its file lacks: constants, further notes and an id. Members of JSON get
-/// the names of `--columns`, and times a form that gateways read.
+/// the names of `--columns`, and times their native form.
 struct EventCompletion {
     private struct Constant {
         let name: String
@@ -176,11 +177,15 @@ struct EventCompletion {
             members.append((EventParameter.uniqueID, Array("\"\(id)\"".utf8)))
         }
         if let object: [UInt8] = others.json { Self.add(object, toNotesOf: &members) }
+        // An export has the text that was posted. Any other would be a new revision.
+        let rewritesTimes = !has("start_time_utc")
         var output: [UInt8] = []
         var writer = JSONObjectWriter(to: &output)
         for (name, json) in members {
             writer.name(name, to: &output)
-            output += EventParameter.times.contains(name) ? nativeTime(json) : json
+            let isRewritten =
+                EventParameter.times.contains(name) && (rewritesTimes || json.first != 0x22)
+            output += isRewritten ? nativeTime(json) : json
         }
         writer.close(to: &output)
         return output
@@ -339,7 +344,7 @@ struct EventCompletion {
         members[index].json = extended + object + [0x5D]
     }
 
-    /// The JSON value of a time, as gateways read it.
+    /// The JSON value of a time, in its native form.
     private func nativeTime(_ json: [UInt8]) -> [UInt8] {
         let text = Self.text(of: json)
         let native = ForeignTime.native(

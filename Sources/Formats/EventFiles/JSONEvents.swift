@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import Times
 
 /// Events of JSON text: objects one after the other, each on one line or over several, alone, in
 /// arrays or under keys.

@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import Times
 
 /// Makes an event of a row: a JSON object of the cells that have a parameter and are not empty.
 package struct RowConversion {

@@ -1,6 +1,7 @@
 import Bytes
 import EventFiles
 import Records
+import Times
 
 // Invariants: suggested flags were tried on the first rows. They name only parameters of an event's
 // content, and never a time as its id.

@@ -1,4 +1,5 @@
 import EventFiles
+import Times
 
 /// Ranks the columns of a table as the name of the job, by points for their headers and their cells.
 struct JobColumnGuess {

@@ -1,5 +1,6 @@
 import EventFiles
 import Records
+import Times
 
 /// Guesses which columns of a table tell how a run ended.
 struct OutcomeColumnGuess {

@@ -1,5 +1,6 @@
 import EventFiles
 import Records
+import Times
 
 // Invariant: `hints` has two entries more than `columns`, unless the rows end before.
 

@@ -28,14 +28,19 @@ package struct ApplicationChange: Equatable, Sendable {
 }
 
 extension TimeConventions {
+    /// Stored in place of an order that nobody has chosen.
+    private static let noDateOrder: UInt8 = 3
+
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         self.init()
-        dateOrder = try DateOrder(&cursor, bytes)
+        let order: UInt8 = try cursor.integer(bytes)
+        guard order <= Self.noDateOrder else { throw ByteDefect(offset: cursor.offset - 1) }
+        dateOrder = DateOrder(rawValue: order)
         timeZone = try cursor.timeZone(bytes)
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.append(dateOrder.rawValue)
+        bytes.append(dateOrder?.rawValue ?? Self.noDateOrder)
         bytes.append(counted: timeZone)
     }
 
@@ -62,7 +67,7 @@ extension TimeConventions.DateOrder {
 }
 
 extension ByteCursor {
-    fileprivate mutating func timeZone(_ bytes: Span<UInt8>) throws(ByteDefect) -> String {
+    mutating func timeZone(_ bytes: Span<UInt8>) throws(ByteDefect) -> String {
         let place = offset
         let name = try text(bytes)
         guard TimeConventions.canBeZone(name) else { throw ByteDefect(offset: place) }

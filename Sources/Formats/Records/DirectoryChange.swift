@@ -90,6 +90,8 @@ package enum DirectoryChange: Equatable, Sendable {
     case mail(MailChange)
     /// Events have owners from now on, and readers a reach. It follows from the log's rules.
     case knowOwners
+    /// Follows from the upgrade to `LogRules.v9`: month first no longer counts as chosen.
+    case unsetDateOrders
     /// Whether searches, reads and replays are on record. From `LogRules.v3` on, as what follows.
     case recordReads(Bool)
     case createSubscription(SubscriptionRow)
@@ -196,6 +198,7 @@ package enum DirectoryChange: Equatable, Sendable {
             let id = SubscriptionID(try cursor.integer(bytes))
             self = .resetSubscription(id, to: try cursor.sequence(bytes))
         case 34: self = .setClock(try cursor.optionalTime(bytes))
+        case 43: self = .unsetDateOrders
         case 45:
             let id = SubscriptionID(try cursor.integer(bytes))
             self = .changeSink(id, try SinkChange(&cursor, bytes))
@@ -283,6 +286,7 @@ package enum DirectoryChange: Equatable, Sendable {
             bytes.append(22)
             change.append(to: &bytes)
         case .knowOwners: bytes.append(23)
+        case .unsetDateOrders: bytes.append(43)
         case .updateApplication(let change):
             bytes.append(24)
             change.append(to: &bytes)

@@ -215,7 +215,8 @@ extension DirectoryCommand.Change {
     package var isDerived: Bool {
         switch self {
         case .directory(.mail(let change)): change.isDerived
-        case .directory(.knowOwners), .directory(.invitation(.end)): true
+        case .directory(.knowOwners), .directory(.unsetDateOrders), .directory(.invitation(.end)):
+            true
         default: false
         }
     }

@@ -210,7 +210,8 @@ package enum EventRow {
         }
         guard fields.contains(.duration) else { return }
         row.append(",\"duration_seconds\":")
-        appendSeconds(record.stoppedAt.microseconds &- record.startedAt.microseconds, to: &row)
+        appendSeconds(
+            max(record.stoppedAt.microseconds &- record.startedAt.microseconds, 0), to: &row)
     }
 
     private static func appendOutcome(

@@ -23,11 +23,17 @@ package struct Genesis: Equatable, Sendable {
     package let members: [Member]
     /// The administrator's token that everything else is set up with.
     package let administrator: TokenRow
+    /// The founding machine's, with which applications begin. Before `LogRules.v9` it is UTC.
+    package let timeZone: String
+
+    /// Set in the number of members if a zone other than UTC follows the token.
+    private static let zoneMark: UInt32 = 1 << 31
 
     package init(
         clusterID: Identifier, members: [Member], administrator: TokenRow,
-        rules: LogRules = .newest
+        rules: LogRules = .newest, timeZone: String = "UTC"
     ) {
+        self.timeZone = timeZone
         self.clusterID = clusterID
         applyRules = rules.rawValue
         self.members = members
@@ -48,7 +54,8 @@ package struct Genesis: Equatable, Sendable {
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         clusterID = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
         applyRules = try cursor.integer(bytes)
-        let count = try cursor.integer(bytes, as: UInt32.self)
+        let markedCount = try cursor.integer(bytes, as: UInt32.self)
+        let count = markedCount & ~Self.zoneMark
         guard (1...UInt32(Limits.members)).contains(count) else {
             throw ByteDefect(offset: cursor.offset)
         }
@@ -62,6 +69,7 @@ package struct Genesis: Equatable, Sendable {
         }
         self.members = members
         administrator = try TokenRow(&cursor, bytes)
+        timeZone = markedCount == count ? "UTC" : try cursor.timeZone(bytes)
     }
 
     /// The first entry of the log, stamped `createdAt`.
@@ -74,12 +82,13 @@ package struct Genesis: Equatable, Sendable {
     package func append(to bytes: inout [UInt8]) {
         clusterID.append(to: &bytes)
         bytes.append(littleEndian: applyRules)
-        bytes.append(littleEndian: UInt32(members.count))
+        bytes.append(littleEndian: UInt32(members.count) | (timeZone == "UTC" ? 0 : Self.zoneMark))
         for member in members {
             bytes.append(littleEndian: member.id.value)
             bytes.append(counted: member.address)
         }
         administrator.append(to: &bytes)
+        if timeZone != "UTC" { bytes.append(counted: timeZone) }
     }
 }
 

@@ -5,8 +5,10 @@ package enum Limits {
     package static let shortStringBytes = 255
     /// Bytes of script_name and file_name. Longer is `invalid-param`, "too long".
     package static let longStringBytes = 1_024
-    /// Bytes of a start_time or stop_time as sent. Longer is `invalid-param`, "not a time".
+    /// Bytes of a time in digits. Longer is `invalid-param`, "not a time".
     package static let timeBytes = 64
+    /// Bytes of a start_time or stop_time with names of months or zones. Longer is "not a time" too.
+    package static let wordedTimeBytes: Int = 128
     /// Bytes of notes as sent. Longer is `invalid-param`, "too long".
     package static let notesBytes = 65_536
     /// Bytes of an application's slug. No longer one can be configured.

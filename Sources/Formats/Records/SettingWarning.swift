@@ -4,7 +4,7 @@ package import Bytes
 package struct SettingWarning: Equatable, Sendable {
     /// The setting that is probably wrong. The number is stored in the log.
     package enum Setting: UInt8, Sendable {
-        /// A date cannot be read in this order.
+        /// A date cannot be read in this order, or none is chosen and a date fits several.
         case dateOrder = 1
         /// Events are a whole number of half hours away from their recording.
         case timeZone = 2
@@ -63,8 +63,12 @@ package struct SettingWarning: Equatable, Sendable {
     package var message: String {
         switch setting {
         case .dateOrder:
+            guard let order = times.dateOrder else {
+                return "host \(host) sends \(application) past or future dates that fit several "
+                    + "orders, and none is chosen: they are read month first where possible"
+            }
             return "host \(host) sends \(application) dates that cannot be "
-                + "\(times.dateOrder.slug): they are read as \(otherOrder.slug)"
+                + "\(order.slug): they are read as \(otherOrder.slug)"
         case .timeZone:
             let minutes = minutesAhead.magnitude
             let distance = "\(minutes / 60):\(minutes % 60 < 10 ? "0" : "")\(minutes % 60) h"
@@ -79,7 +83,7 @@ package struct SettingWarning: Equatable, Sendable {
     package var command: String {
         let flag =
             switch setting {
-            case .dateOrder: "--date-order \(otherOrder.slug)"
+            case .dateOrder: "--date-order \(times.dateOrder == nil ? "ORDER" : otherOrder.slug)"
             case .timeZone: "--time-zone ZONE"
             }
         return "daybook application update \(application) \(flag)"

@@ -16,7 +16,8 @@ package struct TimeConventions: Equatable, Sendable {
         }
     }
 
-    package var dateOrder = DateOrder.monthFirst
+    /// nil until somebody chooses one. Before `LogRules.v9` there always is one.
+    package var dateOrder: DateOrder? = .monthFirst
     /// That of times without one, by its name in the system's tz database.
     package var timeZone = "UTC"
 

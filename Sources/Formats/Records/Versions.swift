@@ -109,6 +109,10 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var storesChosenGrouping: Bool { self >= .v9 }
     /// `latest` spares unread revisions and may have a period, and each step counts what readers lose.
     package var compactsAroundReaders: Bool { self >= .v9 }
+    /// An order of dates may be unset, and the store has a time zone of its own.
+    package var hasDefaultTimes: Bool { self >= .v9 }
+    /// Every leader knows a submitted record's `TimeCorrection`.
+    package var correctsTimes: Bool { self >= .v9 }
 
     /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
     package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {

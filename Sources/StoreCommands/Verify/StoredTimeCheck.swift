@@ -32,13 +32,13 @@ struct StoredTimeCheck {
 
     private func check(_ stored: Timestamp, _ text: Range<Int>?, _ bytes: Span<UInt8>) -> Result {
         guard let text, !text.isEmpty else { return stored == .absent ? .exact : .wrong }
-        guard let written = try? WrittenTime(bytes, text) else { return .possible }
+        guard let written = try? readings[0].written(bytes, text) else { return .possible }
         if !written.dependsOnConventions, let exact = ExactTime.timestamp(bytes.copy(text)) {
             return exact == stored ? .exact : .wrong
         }
         let limit: UInt64 = written.namesZone ? 0 : Self.offsetLimitMicroseconds
         for reading in readings {
-            guard let time = try? reading.moment(written) else { continue }
+            guard let time = try? reading.moment(reading.written(bytes, text)) else { continue }
             let (offset, overflow) = stored.microseconds.subtractingReportingOverflow(
                 time.microseconds)
             if !overflow, offset.magnitude <= limit, offset % 1_000_000 == 0 { return .possible }

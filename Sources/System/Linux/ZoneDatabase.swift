@@ -24,6 +24,18 @@ package enum ZoneDatabase {
         return (try? ZoneFile.rules(file.span)) ?? .utc
     }
 
+    /// The name of the zone that `TZ` gives, or else /etc/localtime; UTC if it has no known name.
+    package static var machineZone: String {
+        var path = String((Environment.value("TZ") ?? "/etc/localtime").drop { $0 == ":" })
+        if path.hasPrefix("/") { path = (try? Paths.resolved(path)) ?? "" }
+        let parts = path.split(separator: "/")
+        let name = parts[(parts.lastIndex(of: "zoneinfo").map { $0 + 1 } ?? 0)...]
+            .joined(separator: "/")
+        guard !name.hasSuffix("UTC"), (try? read(standardPath))?.zones.contains(name) == true
+        else { return "UTC" }
+        return name
+    }
+
     /// The zones of the database at `path`, and the files that say they are one and are damaged.
     /// Throws when there is no such directory.
     package static func read(

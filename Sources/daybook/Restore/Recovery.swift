@@ -175,14 +175,26 @@ struct Recovery {
         var (rows, count) = (batch, 0)
         (batch, batchBytes) = ([], 0)
         let preview = EventPreview(client: client, waitSeconds: Patience.standardSeconds)
+        var order: DateOrder?
         do {
-            for (position, row) in try TimeComparison(preview: preview).misread(rows, order: nil) {
-                rows[position] = row
+            let comparison = TimeComparison(preview: preview)
+            var misread = try comparison.misread(rows, order: nil)
+            // A date that was read by its arrival needs its order now, to keep its text.
+            if !misread.isEmpty, case let dayFirst = try comparison.misread(rows, order: .dayFirst),
+                dayFirst.count < misread.count
+            {
+                (order, misread) = (.dayFirst, dayFirst)
             }
+            for (position, row) in misread { rows[position] = row }
         } catch let refused as EventPreview.Refused { throw refused.failure }
         var lines = PendingLines(rows, keepsOrder: true)
         try EventPoster(client, waitSeconds: Patience.standardSeconds).post(
-            &lines, as: { .events("/v1/events", body: $0, dateOrder: nil, suppressesAlerts: true) },
+            &lines,
+            as: {
+                .events(
+                    "/v1/events", body: $0, dateOrder: order, suppressesAlerts: true,
+                    query: ["correct=both"])
+            },
             notice: { _ in },
             settle: { results, _ in count += results.count { take($0.answer) } })
         return count

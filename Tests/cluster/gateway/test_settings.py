@@ -45,12 +45,12 @@ def first_name(cluster):
 
 
 class TestChanges:
-    def test_an_application_begins_with_utc_and_mdy(self, cluster):
-        assert settings(cluster, "b")[1:] == ("UTC", "mdy")
+    def test_an_application_begins_with_utc_and_no_order(self, cluster):
+        assert settings(cluster, "b")[1:] == ("UTC", None)
 
     def test_both_gateways_see_a_change_that_leaves_the_rest(self, cluster, first_name):
         update(cluster, "planox2", "--time-zone", "Europe/Vienna")
-        until_both_have(cluster, settings, (first_name, "Europe/Vienna", "mdy"))
+        until_both_have(cluster, settings, (first_name, "Europe/Vienna", None))
         update(cluster, "planox2", "--date-order", "dmy", to="b")
         until_both_have(cluster, settings, (first_name, "Europe/Vienna", "dmy"))
         update(cluster, "planox2", "--name", "Plano")
@@ -69,7 +69,7 @@ class TestChanges:
         assert details[0]["changes"] == {"time_zone": {"old": "UTC", "new": "Europe/Vienna"}}
         assert [{name: row[name] for name in row.keys() - {"changes"}} for row in details] == [
             {"time_zone": {"from": "UTC", "to": "Europe/Vienna"}},
-            {"date_order": {"from": "mdy", "to": "dmy"}},
+            {"date_order": {"to": "dmy"}},
             {"name": {"from": first_name, "to": "Plano"}},
         ]
 
@@ -103,6 +103,7 @@ class TestChanges:
 
 class TestWrongDateOrder:
     def test_a_date_that_cannot_be_month_first_is_reported_once(self, cluster, second_gateway):
+        update(cluster, "planoorder", "--date-order", "mdy", to="b")
         fields = {"host_name": "fms-wien", "application": "planoorder", "start_time": "24/11/2026 15:11:25"}
         for number in range(3):
             response = send(cluster, f"order-{number}", to="b", **fields)
@@ -132,14 +133,14 @@ class TestWrongTimeZone:
             )
             assert response.status == 200, response.body
 
-    def test_nine_posts_an_hour_ahead_and_times_with_an_offset_raise_no_doubt(self, cluster):
-        self.send_ahead(cluster, range(9), 1)
+    def test_four_posts_an_hour_ahead_and_times_with_an_offset_raise_no_doubt(self, cluster):
+        self.send_ahead(cluster, range(4), 1)
         self.send_ahead(cluster, [9], 0)
         self.send_ahead(cluster, range(10, 22), 1, "%Y-%m-%dT%H:%M:%SZ")
         assert doubts(cluster, "a") == []
 
-    def test_ten_in_a_row_say_that_the_zone_is_not_set(self, cluster):
-        self.send_ahead(cluster, range(30, 40), 1)
+    def test_five_in_a_row_say_that_the_zone_is_not_set(self, cluster):
+        self.send_ahead(cluster, range(30, 35), 1)
         until_both_have(cluster, doubts, [("planoauth", "fms-linz", "time_zone")])
         status = cluster.run("status", to="b").stdout
         assert "time zone is probably not set" in status

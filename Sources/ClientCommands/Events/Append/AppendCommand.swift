@@ -39,7 +39,7 @@ package enum AppendCommand {
                     "anew", "LABEL",
                     "record erased or compacted events again, with ~LABEL added to their ids"
                 ).withoutVariable,
-                .json,
+                StatedTimes.zoneFlag, .json,
             ] + ImportFlags.all,
             examples: [
                 "daybook append events.ndjson --token-file imports.token",

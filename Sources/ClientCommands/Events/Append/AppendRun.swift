@@ -39,7 +39,7 @@ package struct AppendRun: ~Copyable {
         checkpoint: AppendCheckpoint?, progress: ProgressLine, input: String
     ) {
         self.input = input
-        self.poster = RowPoster(poster)
+        self.poster = RowPoster(poster, stated: plan.preview.stated)
         outdated = OutdatedRows(isCopy: plan.isCopy)
         rows = RowTally(reader.options)
         self.reader = reader
@@ -116,6 +116,9 @@ package struct AppendRun: ~Copyable {
 
     private mutating func explainDuplicates() {
         guard !plan.isOwnExport else { return }
+        if totals.duplicates > 0, plan.isCorrectionIgnored {
+            tell("rows that are already there keep their times until `daybook upgrade finish`")
+        }
         rows.explainEarlierEvents(application: plan.application)
         // A scheduled import of a growing log meets the same rows each time, and cron would mail this.
         if StandardStream.error.isTerminal || totals.duplicates == totals.unreadable,

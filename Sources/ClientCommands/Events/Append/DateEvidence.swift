@@ -151,8 +151,8 @@ struct DateEvidence {
         }
     }
 
-    private static func parsed(_ texts: [[UInt8]]) -> [WrittenTime] {
-        texts.compactMap { try? WrittenTime($0.span, 0..<$0.count) }
+    static func parsed(_ texts: [[UInt8]]) -> [WrittenTime] {
+        texts.compactMap { try? TimeReading().written($0.span, 0..<$0.count) }
     }
 
     /// Start and stop as a gateway reads them in `order`; nil if it would refuse them.
@@ -160,7 +160,9 @@ struct DateEvidence {
         let reading = reading(order)
         guard let start = try? reading.moment(times[0], beside: times.last) else { return nil }
         guard times.count > 1 else { return [start] }
-        guard let stop = try? reading.moment(times[1], beside: times[0]), stop >= start else {
+        guard let stop = try? reading.moment(times[1], beside: times[0]),
+            !TimeReading.isBefore(stop, start: start)
+        else {
             return nil
         }
         return [start, stop]

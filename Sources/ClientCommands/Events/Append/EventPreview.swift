@@ -25,6 +25,7 @@ package struct EventPreview {
     let waitSeconds: UInt64
     /// Whether events are checked as ones that raise no alerts.
     var suppressesAlerts: Bool
+    var stated: StatedTimes = .init()
 
     package init(client: HTTPClient, waitSeconds: UInt64, suppressesAlerts: Bool = false) {
         (self.client, self.waitSeconds) = (client, waitSeconds)
@@ -37,7 +38,7 @@ package struct EventPreview {
     ) throws -> (results: [Result], head: HTTPResponseHead) {
         let request = HTTPRequest.events(
             "/v1/events/dry-run", body: events.flatMap { $0 + [0x0A] }, dateOrder: dateOrder,
-            suppressesAlerts: suppressesAlerts)
+            suppressesAlerts: suppressesAlerts, query: stated.query)
         let (head, body) = try exchange(request)
         let lines = body.split(separator: 0x0A)
         guard lines.count == events.count else {
@@ -74,9 +75,11 @@ package struct EventPreview {
 extension HTTPRequest {
     /// A post of events, one a line.
     package static func events(
-        _ path: String, body: [UInt8], dateOrder: DateOrder?, suppressesAlerts: Bool = false
+        _ path: String, body: [UInt8], dateOrder: DateOrder?, suppressesAlerts: Bool = false,
+        query others: [String] = []
     ) -> HTTPRequest {
         var query: [String] = dateOrder.map { ["date_order=\($0.slug)"] } ?? []
+        query += others
         if suppressesAlerts { query.append("alerts=false") }
         return HTTPRequest(
             method: "POST",

@@ -15,7 +15,7 @@ struct ExportedTimes {
         let stated = members.recordedTimes
         guard !stated.isEmpty else { return nil }
         let texts = members.times
-        let written = texts.compactMap { try? WrittenTime($0.span, 0..<$0.count) }
+        let written = DateEvidence.parsed(texts)
         guard written.contains(where: \.dependsOnConventions),
             !DateEvidence.orders(of: texts, recordedAs: stated).isEmpty
         else { return nil }

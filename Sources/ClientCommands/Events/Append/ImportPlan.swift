@@ -32,6 +32,8 @@ struct ImportPlan {
     var suppressesAlerts: Bool { preview.suppressesAlerts }
     /// Whether a gateway has ignored `suppressesAlerts`.
     private(set) var isSuppressionIgnored: Bool = false
+    /// Whether the cluster cannot yet correct stored times by what flags state.
+    private(set) var isCorrectionIgnored: Bool = false
     /// Whether the file is an export of this cluster that must not be sent to it.
     private(set) var isOwnExport: Bool = false
     let isCopy: Bool
@@ -67,9 +69,10 @@ struct ImportPlan {
         _ arguments: Arguments, _ options: EventFile.Options, client: HTTPClient,
         waitSeconds: UInt64
     ) throws {
-        let preview = EventPreview(
+        var preview = EventPreview(
             client: client, waitSeconds: waitSeconds,
             suppressesAlerts: arguments.isSet("no-alerts"))
+        preview.stated = StatedTimes(arguments)
         self.preview = preview
         checks = RowChecks(options, preview, isCopy: arguments.isSet("copy"))
         derivesID = options.derivesID
@@ -88,6 +91,7 @@ struct ImportPlan {
     /// Checks the flags with the gateway, and all of a regular file. Rows before `firstLine` only show
     /// how the file is read.
     mutating func prepare(_ reader: inout EventReader, firstLine: UInt64) throws {
+        try preview.stated.requireZone(preview)
         settings[application ?? ""] = try ask(application: application ?? "")
         checks.isTable = reader.isTable
         guard reader.isFile else { return }
@@ -287,6 +291,7 @@ struct ImportPlan {
                 response.optionalText("time_zone", row), response.optionalText("date_order", row)
             )
         }
+        found.zone = preview.stated.zone ?? found.zone
         conventions[slug] = found
         return found
     }
@@ -353,6 +358,7 @@ struct ImportPlan {
                     + "may differ from the file. Upgrade it, run `daybook upgrade finish`, and import again"
             )
         }
+        isCorrectionIgnored = !preview.stated.query.isEmpty && head.value("daybook-corrects") == nil
     }
 
     /// Lines for the result, about dates that fit several orders. Empty with `--date-order`.

@@ -15,9 +15,12 @@ struct RowPoster {
     private static let attemptLimit: Int = 8
 
     let poster: EventPoster
+    private let stated: StatedTimes
     private var warnings: Warnings = .init()
 
-    init(_ poster: EventPoster) { self.poster = poster }
+    init(_ poster: EventPoster, stated: StatedTimes) {
+        (self.poster, self.stated) = (poster, stated)
+    }
 
     /// Calls `settle` with the results in their order, as they come. Throws an `Interruption`.
     func post(
@@ -30,8 +33,9 @@ struct RowPoster {
                 &pending,
                 as: {
                     .events(
-                        "/v1/events", body: $0, dateOrder: order, suppressesAlerts: suppressesAlerts
-                    )
+                        "/v1/events", body: $0, dateOrder: order,
+                        suppressesAlerts: suppressesAlerts,
+                        query: stated.query)
                 },
                 notice: { notice("waiting: \(Printable.text($0))") },
                 settle: { lines, head in

@@ -49,6 +49,7 @@ struct ChangedObjects {
             return []
         // No credential is the author of these.
         case .createSession, .signIn, .useSessions, .useSubscriptions, .leases, .knowOwners,
+            .unsetDateOrders,
             .setClock:
             return []
         }

@@ -16,6 +16,8 @@ package struct Directory: Equatable, Sendable {
     var sessionExpiries: GroupIndex<Timestamp, TokenID> = GroupIndex()
     /// In the order of their numbers.
     package internal(set) var applications = Directory.firstApplications
+    /// Those of new applications, and of events without an application.
+    package internal(set) var defaultTimes: TimeConventions = .init()
     /// The offset in `applications` of each slug.
     private var applicationOffsets: [String: Int] = [:]
     /// Applications that were ever made.

@@ -24,6 +24,7 @@ extension Directory {
         try backups.readSection(&cursor, bytes)
         try invitations.readSection(&cursor, bytes)
         clockReading = try ClockReading(&cursor, bytes)
+        try readDefaultTimes(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -45,6 +46,7 @@ extension Directory {
         backups.appendSection(to: &bytes)
         invitations.appendSection(to: &bytes)
         clockReading?.append(to: &bytes)
+        appendDefaultTimes(to: &bytes)
         return bytes
     }
 

@@ -83,6 +83,7 @@ extension Directory {
             }
             return apply(mail: change, at: time)
         case .knowOwners: knowOwners()
+        case .unsetDateOrders: unsetDateOrders()
         case .setMailServer(let server): set(mailServer: server, at: time)
         case .target(let change): apply(target: change, at: time)
         case .setProvider(let provider, _): set(provider: provider, at: time)

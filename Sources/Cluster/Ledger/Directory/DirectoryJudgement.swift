@@ -237,7 +237,8 @@ extension Directory {
         case .monitor(let change): try monitors.validate(change)
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
-        case .mail, .knowOwners, .useSubscriptions, .leases, .invitation, .setClock:
+        case .mail, .knowOwners, .unsetDateOrders, .useSubscriptions, .leases, .invitation,
+            .setClock:
             throw .permission
         default: preconditionFailure("\(change) is judged elsewhere")
         }
@@ -356,7 +357,7 @@ extension DirectoryChange {
         case .deployService(_, let isDeployed): ("services", isDeployed ? "deploy" : "withdraw")
         case .deployRoute(_, let isDeployed): ("routes", isDeployed ? "deploy" : "withdraw")
         case .mail(.read): ("notifications", "read")
-        case .mail, .knowOwners: ("alerts", "update")
+        case .mail, .knowOwners, .unsetDateOrders: ("alerts", "update")
         case .target(let change): change.permission
         case .invitation: ("members", "create")
         case .backup(.report): ("cluster", "backup")

@@ -177,7 +177,8 @@ extension ReplicatedLog {
     private func refusal(of change: DirectoryChange) -> CommandReply.Outcome? {
         switch change {
         case .useSessions, .mail(.reports), .mail(.owe), .mail(.erase), .mail(.heldBack),
-            .mail(.eraseHosts), .knowOwners, .useSubscriptions, .leases, .setClock:
+            .mail(.eraseHosts), .knowOwners, .unsetDateOrders, .useSubscriptions, .leases,
+            .setClock:
             return .refused
         case .mail(.rules(let source)):
             return (try? MailRules(source))?.newerKind(than: ledger.rules.version) == nil

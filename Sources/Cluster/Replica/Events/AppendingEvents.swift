@@ -35,9 +35,7 @@ extension ReplicatedLog {
                 case nil: return turn.failure == nil ? .unread : nil
                 }
             }
-            switch try verdict(
-                on: item.record, bytes, expected: item.expected, after: newest, &turn)
-            {
+            switch try verdict(on: item, bytes, after: newest, &turn) {
             case nil: return turn.failure == nil ? .unread : nil
             // Report a duplicate even to a revoked token: the gateway may be retrying an event that
             // was recorded before the revocation.
@@ -64,6 +62,22 @@ extension ReplicatedLog {
         }
     }
 
+    /// The verdict by content, except that an import may correct the moments of the current revision.
+    private mutating func verdict(
+        on item: Submit.Item, _ bytes: Span<UInt8>, after newest: IndexedRevision?,
+        _ turn: inout Turn
+    ) throws(IndexDamage) -> Ledger.Verdict? {
+        let found = try verdict(
+            on: item.record, bytes, expected: item.expected, after: newest, &turn)
+        let correction = TimeCorrection(of: item.record, in: bytes)
+        guard !correction.isEmpty, item.expected == nil, case .duplicate(let equal)? = found,
+            let newest, let current = try current(upTo: newest), current.sequence == equal.sequence
+        else { return found }
+        let replaces = test(current, &turn) { correction.replaces($0, by: item.record) }
+        guard let replaces else { return nil }
+        return replaces ? .append(newest.revision.next) : found
+    }
+
     /// The event's current revision: the newest one that is not a late start (a start posted after
     /// its stop). The search counts against this event loop iteration's lookup budget.
     private mutating func current(
@@ -82,21 +96,27 @@ extension ReplicatedLog {
         guard item.record.stopTime == nil, item.expected == nil, let current, current.mayBeStop,
             ledger.rules.version >= .v6
         else { return false }
-        let start = item.record.startedAt
+        return test(current, &turn) { $0.stopTime != nil && $0.startedAt == item.record.startedAt }
+    }
+
+    /// Tests the record of `revision`. False if it was removed, and nil if it cannot be read now.
+    private mutating func test(
+        _ revision: IndexedRevision, _ turn: inout Turn, _ condition: (RecordView) -> Bool
+    ) -> Bool? {
         do throws(EntryDefect) {
-            if let place = current.place, place.entry > catalogue.lastIndex {
-                return try Self.isStop(at: place.offset, in: batch.bytes, ofRunAt: start)
+            if let place = revision.place, place.entry > catalogue.lastIndex {
+                return try Self.test(at: place.offset, in: batch.bytes, condition)
             }
-            guard let entry = entry(toCompare: current.sequence, &turn) else { return nil }
+            guard let entry = entry(toCompare: revision.sequence, &turn) else { return nil }
             // Use the cached offset only for unarchived entries: compaction moves archived records.
-            if let place = current.place, catalogue.place(of: place.entry) != nil {
-                return try Self.isStop(at: place.offset, in: entry.bytes, ofRunAt: start)
+            if let place = revision.place, catalogue.place(of: place.entry) != nil {
+                return try Self.test(at: place.offset, in: entry.bytes, condition)
             }
             lookupCount += 1 + entry.header.recordCount / 256
-            let offset = try offset(of: current.sequence, in: entry)
-            return try Self.isStop(at: offset, in: entry.bytes, ofRunAt: start)
+            let offset = try offset(of: revision.sequence, in: entry)
+            return try Self.test(at: offset, in: entry.bytes, condition)
         } catch {
-            turn.failure = .ledger("event \(current.sequence): \(error)")
+            turn.failure = .ledger("event \(revision.sequence): \(error)")
             return nil
         }
     }
@@ -112,15 +132,12 @@ extension ReplicatedLog {
         return entry(holding: sequence, &turn)
     }
 
-    /// Whether the record at `offset` reports the end of the script run that began at `start`.
-    /// False for a removed record, whose start and stop times are gone.
-    private static func isStop(
-        at offset: Int, in bytes: [UInt8], ofRunAt start: Timestamp
+    private static func test(
+        at offset: Int, in bytes: [UInt8], _ condition: (RecordView) -> Bool
     ) throws(EntryDefect) -> Bool {
         let head = try StoredHead(decoding: bytes.span, at: offset, end: bytes.count)
         guard head.resource == .auditEvent else { return false }
-        let record = try RecordView(decoding: bytes.span, at: offset, end: bytes.count)
-        return record.stopTime != nil && record.startedAt == start
+        return condition(try RecordView(decoding: bytes.span, at: offset, end: bytes.count))
     }
 
     /// Builds the decision for a post that duplicates `first`. If expiry is enabled and `first` is

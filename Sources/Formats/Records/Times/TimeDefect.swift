@@ -26,7 +26,8 @@ package enum TimeDefect: Error, Equatable, Sendable {
     /// A message that names the error and the valid form.
     private var reason: String {
         switch self {
-        case .tooLong: "a time has \(Limits.timeBytes) bytes at most"
+        case .tooLong:
+            "a time has \(Limits.timeBytes) bytes at most, or \(Limits.wordedTimeBytes) with words"
         case .number: "a number alone is no time; write date and time, as in \(Self.example)"
         case .noDate: "it does not begin with a date; write it as in \(Self.example)"
         case .year(let year): "there is no year \(year); a year has four digits, from 0001 to 9999"

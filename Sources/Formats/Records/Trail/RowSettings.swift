@@ -22,7 +22,7 @@ extension ApplicationRow {
     package var settings: [Setting] {
         [
             Setting("name", name), Setting("time_zone", times.timeZone),
-            Setting("date_order", times.dateOrder.slug),
+            Setting("date_order", times.dateOrder?.slug ?? ""),
         ]
     }
 }

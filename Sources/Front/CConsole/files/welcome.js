@@ -84,13 +84,16 @@ function userStep(setup, users) {
 /** @param {Setup} setup @returns {Step} */
 function zoneStep(setup) {
   const stored = (/** @type {unknown} */ slug) => setup.applications.rows.find((row) => row.slug === slug) ?? {};
-  const isSet = (/** @type {Row} */ row) => (row.time_zone ?? "UTC") !== "UTC" || (setup.notes.zone === "done" && row.slug === setup.application);
+  const wasSaved = (/** @type {Row} */ row) => setup.notes.zone === "done" && row.slug === setup.application;
+  const hasZone = (/** @type {Row} */ row) => (row.time_zone ?? "UTC") !== "UTC" || wasSaved(row);
+  // A new store has its server's zone, so the zone alone does not show that somebody has been here.
+  const isSet = (/** @type {Row} */ row) => wasSaved(row) || (hasZone(row) && Boolean(row.date_order || isNamed(row)));
   const settings = make("div", { class: "side-by-side" });
   const slugName = make("code", null, setup.application);
   const showSettings = (/** @type {Row} */ row) => settings.replaceChildren(
     field("name", "Name of your application", isNamed(row) ? row.name : "", { placeholder: "such as Orders", autocomplete: "off" }),
-    field("time_zone", "Time zone of your servers", isSet(row) ? row.time_zone : currentZone(), { required: true, list: "zones", autocomplete: "off" }),
-    select("date_order", "Order of dates on your servers", DATE_ORDERS, row.date_order));
+    field("time_zone", "Time zone of your servers", hasZone(row) ? row.time_zone : currentZone(), { required: true, list: "zones", autocomplete: "off" }),
+    select("date_order", "Order of dates on your servers", row.date_order ? DATE_ORDERS : [["", "Detect it for each event"], ...DATE_ORDERS], row.date_order ?? ""));
   const choice = select("application", "Application to set up", setup.applications.options, setup.application);
   choice.onchange = (event) => {
     slugName.textContent = /** @type {HTMLSelectElement} */ (event.target).value;

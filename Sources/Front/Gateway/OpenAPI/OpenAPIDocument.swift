@@ -1,5 +1,6 @@
 import HTTPWire
 import JSON
+import Records
 
 /// The description of all routes, as OpenAPI 3.1: of the table that serves, and of nothing else.
 package enum OpenAPIDocument {
@@ -321,7 +322,7 @@ extension RouteParameter {
             .either([.array(.text(GatewayLimits.filterBytes)), .text(GatewayLimits.filterBytes)])
         case .values: .array(.any)
         case .view, .rowView: .words(kind.viewNames ?? [])
-        case .time: .text(64)
+        case .time: .text(Limits.wordedTimeBytes)
         case .moment: .either([.text(64), .integer(0...UInt64(Int64.max))])
         }
     }

@@ -88,9 +88,13 @@ package struct GatewayState {
         now.nanoseconds(since: heardAt) > Self.silenceNanoseconds
     }
 
-    /// How an application's times are read; without an application as UTC, month first.
+    func conventions(of application: String) -> TimeConventions {
+        directory?.times(of: application) ?? TimeConventions()
+    }
+
+    /// How an application's times are read.
     func times(of application: String) -> TimeReading {
-        TimeReading(directory?.application(application)?.times ?? TimeConventions(), zones: zones)
+        TimeReading(conventions(of: application), zones: zones)
     }
 
     /// The response that says why nothing was done.

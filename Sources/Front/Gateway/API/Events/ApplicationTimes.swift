@@ -15,19 +15,22 @@ package struct ApplicationTimes {
         return reading
     }
 
-    /// The application's time zone with another date order.
-    static func reading(
-        of application: String, in order: TimeConventions.DateOrder, _ state: GatewayState
+    /// The application's reading, with what a bulk request states instead.
+    mutating func reading(
+        of application: String, _ options: BulkOptions, _ state: GatewayState
     ) -> TimeReading {
-        var conventions: TimeConventions =
-            state.directory?.application(application)?.times ?? TimeConventions()
-        conventions.dateOrder = order
+        guard options.dateOrder != nil || options.timeZone != nil else {
+            return reading(of: application, state)
+        }
+        var conventions: TimeConventions = state.conventions(of: application)
+        conventions.dateOrder = options.dateOrder ?? conventions.dateOrder
+        conventions.timeZone = options.timeZone ?? conventions.timeZone
         return TimeReading(conventions, zones: state.zones)
     }
 
     /// A 503, because the client is not at fault: another gateway may know the zone.
     static func unknownZone(of application: String, _ state: GatewayState) -> Refusal {
-        let zone: String = state.directory?.application(application)?.times.timeZone ?? ""
+        let zone: String = state.conventions(of: application).timeZone
         return Refusal(
             .notReady,
             "This gateway does not know \(zone), the time zone of \(application), and cannot read "

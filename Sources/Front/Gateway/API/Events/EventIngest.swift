@@ -25,7 +25,9 @@ package struct EventIngest {
         _ state: GatewayState
     ) throws(Refusal) -> EventPlan {
         let application: String = request.credential.application
-        parsing.read(&request.parameters.set, bytes, times: times.reading(of: application, state))
+        parsing.read(
+            &request.parameters.set, bytes, times: times.reading(of: application, state),
+            arrival: request.time.wall)
         let refusal: Refusal? = try validate(for: application, state)
         warnings.checkDateOrder(of: parsing, request.parameters.set, application, state)
         draft.removeAll(keepingCapacity: true)
@@ -48,11 +50,9 @@ package struct EventIngest {
         try bulkParameters.read(bulk.bytes.span, body: range, query: nil)
         if !bulk.isStrict { _ = bulkParameters.replaceUnknownViews(of: EventRoutes.create) }
         let credential: Credential = try acting(bulk.credential, bulk.options, state)
-        var reading: TimeReading = times.reading(of: credential.application, state)
-        if let order = bulk.options.dateOrder {
-            reading = ApplicationTimes.reading(of: credential.application, in: order, state)
-        }
-        parsing.read(&bulkParameters, bulk.bytes.span, times: reading)
+        let reading: TimeReading = times.reading(of: credential.application, bulk.options, state)
+        parsing.read(
+            &bulkParameters, bulk.bytes.span, times: reading, arrival: bulk.options.arrival)
         let refusal: Refusal? = try validate(for: credential.application, state)
         if isDryRun, let refusal { throw refusal }
         // Check the application's day/month order setting, unless the request overrides it.
@@ -62,6 +62,7 @@ package struct EventIngest {
         let offset: Int = draft.count
         appendRecord(bulkParameters.text, by: credential, state)
         if bulk.options.suppressesAlerts { RecordEncoder.suppressAlerts(at: offset, in: &draft) }
+        bulk.options.correction.mark(at: offset, in: &draft)
         return .event(
             uniqueID: Array(bulkParameters.text[parsing.parameters.uniqueID]),
             expected: parsing.expected, refusalOfNew: refusal)

@@ -13,8 +13,8 @@ struct EventParsing {
     private(set) var lacksZone = false
     /// The last time has its offset from UTC.
     private(set) var namesZone = false
-    /// Day and month of a date can only stand in another order than the application's `date_order`.
-    private(set) var contradictsDateOrder = false
+    /// A date contradicts the application's `date_order`, or there is none and it had to be guessed.
+    private(set) var doubtsDateOrder: Bool = false
     /// Faults of times that are none by the application's present settings, and might be by others.
     private var conventionFaults = 0
     private var kept: KeptMembers = .init()
@@ -27,7 +27,10 @@ struct EventParsing {
     /// Fills everything from `set`; `bytes` is what its document was parsed from.
     ///
     /// The ranges of `parameters` count in `set.text`, to which notes are appended.
-    mutating func read(_ set: inout ParameterSet, _ bytes: Span<UInt8>, times: TimeReading) {
+    mutating func read(
+        _ set: inout ParameterSet, _ bytes: Span<UInt8>, times: TimeReading,
+        arrival: Timestamp = .absent
+    ) {
         faults.removeAll(keepingCapacity: true)
         parameters = EventParameters()
         parameters.uniqueID = required(.uniqueID, Limits.shortStringBytes, set)
@@ -37,7 +40,7 @@ struct EventParsing {
         parameters.scriptName = required(.scriptName, Limits.longStringBytes, set)
         parameters.hostName = required(.hostName, Limits.shortStringBytes, set)
         parameters.fileName = required(.fileName, Limits.longStringBytes, set)
-        readTimes(set, times)
+        readTimes(set, times, arrival)
         readNotes(&set, bytes)
         if !set.hasOnly(EventRoutes.create.parameters) { keepUnknownMembers(&set, bytes) }
         redactNotes(&set)
@@ -46,36 +49,50 @@ struct EventParsing {
         readExpectedRevision(set, bytes)
     }
 
-    private mutating func readTimes(_ set: ParameterSet, _ times: TimeReading) {
-        (lacksZone, namesZone, contradictsDateOrder) = (false, false, false)
+    private mutating func readTimes(
+        _ set: ParameterSet, _ reading: TimeReading, _ arrival: Timestamp
+    ) {
+        (lacksZone, namesZone, doubtsDateOrder) = (false, false, false)
         conventionFaults = 0
         parameters.startTime = required(.startTime, .max, set)
-        let start = written(parameters.startTime, set)
+        let start = written(parameters.startTime, set, reading)
         // Its faults come behind those of the start.
-        let stop: Result<WrittenTime, TimeDefect>?
-        if case .text(let range) = set[.stopTime] { stop = written(range, set) } else { stop = nil }
+        var stop: Result<WrittenTime, TimeDefect>?
+        if case .text(let range) = set[.stopTime] { stop = written(range, set, reading) }
+        let (first, last): (WrittenTime?, WrittenTime?) = (try? start?.get(), try? stop?.get())
+        var times = reading
+        if let first {
+            doubtsDateOrder =
+                !times.chooseOrder(start: first, stop: last, arrival: arrival)
+                || reading.isContradicted(by: first) || last.map(reading.isContradicted) == true
+        }
         let started = moment(.startTime, start, beside: stop, set, times)
-        if let started { parameters.startedAt = started }
         parameters.stopTime = optional(.stopTime, .max, set)
-        guard
-            let stopped = moment(
-                .stopTime, stop, beside: start, notBefore: started ?? .absent, set, times)
-        else { return }
-        parameters.stoppedAt = stopped
-        if let started, stopped < started {
+        let stopped = moment(
+            .stopTime, stop, beside: start, notBefore: started ?? .absent, set, times)
+        (parameters.startedAt, parameters.stoppedAt) = (started ?? .absent, stopped ?? .absent)
+        guard let first, let started else { return }
+        if let stopped, TimeReading.isBefore(stopped, start: started) {
             fault(.stopTime, .beforeStart, "stop_time is earlier than start_time")
-            let depends = [start, stop].contains { (try? $0?.get())?.dependsOnConventions ?? false }
-            if depends { conventionFaults += 1 }
+            if first.dependsOnConventions || last?.dependsOnConventions == true {
+                conventionFaults += 1
+            }
+        } else if !first.namesZone && times.isRepeated(started)
+            || last?.namesZone == false && stopped.map(times.isRepeated) == true,
+            let live = times.liveMoments(start: first, stop: last, arrival: arrival)
+        {
+            parameters.startedAt = live.start
+            if stopped != nil { parameters.stoppedAt = live.end }
         }
     }
 
     /// nil for a parameter that is absent, or was refused.
     private func written(
-        _ range: Range<Int>, _ set: ParameterSet
+        _ range: Range<Int>, _ set: ParameterSet, _ times: TimeReading
     ) -> Result<WrittenTime, TimeDefect>? {
         guard !range.isEmpty else { return nil }
         do throws(TimeDefect) {
-            return .success(try WrittenTime(set.text.span, range))
+            return .success(try times.written(set.text.span, range))
         } catch {
             return .failure(error)
         }
@@ -91,7 +108,6 @@ struct EventParsing {
         do throws(TimeDefect) {
             let time = try time.get()
             namesZone = time.namesZone
-            if times.isContradicted(by: time) { contradictsDateOrder = true }
             return try times.moment(time, beside: try? other?.get(), notBefore: start)
         } catch .unknownZone {
             lacksZone = true

@@ -5,7 +5,7 @@ import Records
 /// Hosts whose events are whole half hours away from their recording, as this gateway sees them.
 struct HostRuns: Sendable {
     /// First posts in a row that raise a warning.
-    static let length: UInt8 = 10
+    static let length: UInt8 = 5
     /// How far an event may be from the full half hour.
     private static let toleranceMicroseconds: Int64 = 60_000_000
     private static let quarterMicroseconds: Int64 = 900_000_000

@@ -30,11 +30,13 @@ package struct SettingWarnings {
         return state.directory?.doubts.filter { scope.sees($0.doubt.application) } ?? []
     }
 
-    /// Warns if a valid event has a date that only another order of day and month explains.
+    /// Warns if a valid event has a date that contradicts the application's order, or had to be guessed.
     mutating func checkDateOrder(
         of event: EventParsing, _ set: ParameterSet, _ application: String, _ state: GatewayState
     ) {
-        guard event.contradictsDateOrder, event.faults.isEmpty else { return }
+        // A post that expects an impossible revision is a probe, and is never recorded.
+        guard event.doubtsDateOrder, event.faults.isEmpty, (event.expected ?? .zero) < .greatest
+        else { return }
         let host = String(decoding: set.text[event.parameters.hostName], as: UTF8.self)
         warn(about: .dateOrder, of: application, on: host, state)
     }

@@ -60,7 +60,7 @@ struct CountRequest {
             parameters.number(.pageSize, in: 1...1_000, bytes).map(Int.init) ?? request.size
         let zone: String =
             parameters.text(.timeZone)
-            ?? state.directory?.application(application)?.times.timeZone ?? "UTC"
+            ?? state.conventions(of: application).timeZone
         if let rules = state.zones[zone] {
             request.grouping.buckets = every.map { TimeBuckets($0.unit, in: rules) }
         } else {

@@ -148,7 +148,7 @@ enum ScriptRoutes {
         let count: Int? = number("days", upTo: ScriptDays.limit, request.query, &faults)
         let name: String =
             request.query.word("time_zone")
-            ?? state.directory?.application(request.credential.application)?.times.timeZone ?? "UTC"
+            ?? state.conventions(of: request.credential.application).timeZone
         if !state.zones.contains(name) {
             let hint: String = state.zones.nearest(to: name).map { ", such as \($0)" } ?? ""
             faults.append(

@@ -145,8 +145,7 @@ enum EventSelection {
             &request.parameters, bytes, attributes: TextCondition.Attributes.named.map(\.name))
         let now: Timestamp = request.time.wall
         readQuery(&request.parameters, now: now, into: &wanted)
-        var conventions: TimeConventions =
-            state.directory?.application(request.credential.application)?.times ?? TimeConventions()
+        var conventions: TimeConventions = state.conventions(of: request.credential.application)
         if inTimeZone, case .text(let range) = request.parameters.set[.timeZone] {
             let zone = String(decoding: request.parameters.set.text[range], as: UTF8.self)
             if state.zones.contains(zone) { conventions.timeZone = zone }

@@ -9,7 +9,8 @@ enum ApplicationJSON {
         .object([
             .required("id", .integer()), .required("slug", .text()), .required("name", .text()),
             .required("time_zone", .text()),
-            .required("date_order", .words(TimeConventions.DateOrder.allCases.map(\.slug))),
+            .required(
+                "date_order", .nullable(.words(TimeConventions.DateOrder.allCases.map(\.slug)))),
             WidenedAccess.gainsMember, WidenedAccess.inheritsMember,
         ]))
 
@@ -21,7 +22,12 @@ enum ApplicationJSON {
         object.member("slug", application.slug, to: &output)
         object.member("name", application.name, to: &output)
         object.member("time_zone", application.times.timeZone, to: &output)
-        object.member("date_order", application.times.dateOrder.slug, to: &output)
+        object.name("date_order", to: &output)
+        if let order = application.times.dateOrder {
+            JSONWriter.append(order.slug, to: &output)
+        } else {
+            JSONWriter.appendNull(to: &output)
+        }
         access.append(in: &object, to: &output)
         object.close(to: &output)
     }
@@ -32,7 +38,7 @@ enum ApplicationJSON {
         let settings: [(name: StaticString, old: String?, new: String?)] = [
             ("name", old?.name, change.name),
             ("time_zone", old?.times.timeZone, change.timeZone),
-            ("date_order", old?.times.dateOrder.slug, change.dateOrder?.slug),
+            ("date_order", old?.times.dateOrder?.slug, change.dateOrder?.slug),
         ]
         var details: [UInt8] = []
         var object = JSONObjectWriter(to: &details)

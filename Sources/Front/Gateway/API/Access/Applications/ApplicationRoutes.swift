@@ -22,7 +22,7 @@ enum ApplicationRoutes {
         let name: String = NewNames.name(.name, &request.parameters) ?? slug
         let roles: [RoleRow]? = ApplicationParameters.initialRoles(
             of: slug, maker: maker, &request.parameters, bytes, state)
-        var times = TimeConventions()
+        var times: TimeConventions = state.conventions(of: "")
         times.timeZone =
             ApplicationParameters.timeZone(&request.parameters, state) ?? times.timeZone
         times.dateOrder =

@@ -9,6 +9,7 @@ enum SelfJSON {
         .required("application", .text()), .optional("email", .text()), .optional("name", .text()),
         .required("expires_at", .nullable(.time)), .required("permissions", .array(.text())),
         .optional("may_export_complete", .flag), .optional("time_zone", .text()),
+        .optional("date_order", .words(TimeConventions.DateOrder.allCases.map(\.slug))),
         .optional("linked", .flag), .optional("remember_me", .flag),
         .optional("applications", .array(.text())),
     ])
@@ -45,9 +46,9 @@ enum SelfJSON {
         object.member("permissions", permissions(of: credential.authority, state), to: &body)
         let mayExport: Bool = (try? EventAccess(credential, to: .completeExport, state)) != nil
         object.member("may_export_complete", mayExport, to: &body)
-        if let application = state.directory?.application(credential.application) {
-            object.member("time_zone", application.times.timeZone, to: &body)
-        }
+        let times: TimeConventions = state.conventions(of: credential.application)
+        object.member("time_zone", times.timeZone, to: &body)
+        if let order = times.dateOrder { object.member("date_order", order.slug, to: &body) }
         object.close(to: &body)
         return body
     }

@@ -1,9 +1,9 @@
 import Records
-package import Times
 
-// Invariant: a time that gateways read is never rewritten, because a repeated import must be a duplicate.
+// Invariant: the native form of a text never changes. Imports store it, and must be duplicates when repeated.
 
-/// Times as logs write them and no gateway reads them: Unix times, `20261124T080000Z`, names of months and zones.
+/// Rewrites Unix times, `20261124T080000Z`, and names of months and zones into the native form, which
+/// `WrittenTime` parses.
 package enum ForeignTime {
     /// Placeholders that databases and programs write for a missing value.
     private static let blanks: Set<String> = [
@@ -31,21 +31,21 @@ package enum ForeignTime {
         text.utf8.count <= 19 && blanks.contains(text.lowercased())
     }
 
-    static func isNative(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
+    package static func isNative(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
         (try? WrittenTime(bytes, range)) != nil
     }
 
-    static func isNative(_ text: String) -> Bool {
+    package static func isNative(_ text: String) -> Bool {
         let bytes = Array(text.utf8)
         return isNative(bytes.span, 0..<bytes.count)
     }
 
-    /// The time as gateways read it; the text itself if it is none, or needs no change.
+    /// The time in its native form; the text itself if it is none, or needs no change.
     /// `isYearFirst`: `26-Nov-24` is in 2026.
     package static func native(
         _ text: String, isYearFirst: Bool = false, zones: (String) -> ZoneRules? = { _ in nil }
     ) -> String {
-        guard text.utf8.count <= 128, !isNative(text) else { return text }
+        guard text.utf8.count <= Limits.wordedTimeBytes, !isNative(text) else { return text }
         let numeric = MonthDate.numeric(text, isYearFirst: isYearFirst) ?? text
         guard !isNative(numeric) else { return numeric }
         let plain = withoutWords(numeric)
@@ -58,6 +58,12 @@ package enum ForeignTime {
     private static func withoutWords(_ text: String) -> String {
         // Java writes `+01:00[Europe/Vienna]`, and Go `+0100 CET`.
         var words = text.prefix { $0 != "[" }.split(separator: " ").map(String.init)
+        // JavaScript writes `GMT+0100 (Central European Standard Time)`.
+        if let offset = words.dropLast().firstIndex(where: { $0.hasPrefix("GMT") }),
+            words[offset + 1].hasPrefix("("), text.hasSuffix(")")
+        {
+            words.removeSubrange((offset + 1)...)
+        }
         words.removeAll { ["-", "uhr", "uur", "at", "um"].contains($0.lowercased()) }
         guard words.count > 1, let last = words.last else { return words.joined() }
         if words[words.count - 2].first.map("+-".contains) == true {

@@ -1,6 +1,7 @@
 import Bytes
+import Records
 
-/// Dates with the name of a month, which no gateway reads.
+/// Dates with the name of a month.
 ///
 /// Only the date is rewritten. The time of day and any offset stay as they are, so a time without
 /// an offset is still read in its application's zone.
@@ -13,9 +14,6 @@ enum MonthDate {
         /// The index of the scalar after it.
         var end: Int = 0
     }
-
-    /// A longer text is no time, and stays as it is.
-    private static let textBytes: Int = 128
 
     /// English, German, French, Spanish, Italian, Dutch, Portuguese and Swedish.
     private static let monthNames: [String] = [
@@ -70,9 +68,9 @@ enum MonthDate {
     }
 
     /// `2026-11-24 3:11 PM` for `November 24, 2026 3:11 PM`; nil if the text begins with no such date.
-    /// `isYearFirst`: `26-Nov-24` is in 2026. Whether the day exists is for the gateway to say.
+    /// `isYearFirst`: `26-Nov-24` is in 2026. Whether the day exists is checked later.
     static func numeric(_ text: String, isYearFirst: Bool = false) -> String? {
-        guard text.utf8.count <= textBytes else { return nil }
+        guard text.utf8.count <= Limits.wordedTimeBytes else { return nil }
         let scalars: [Unicode.Scalar] = Array(text.unicodeScalars)
         let tokens: [Token] = tokens(scalars).filter { !fillers.contains($0.word) }
         // `mar.` is March, and also Tuesday in three of the languages.
@@ -104,7 +102,7 @@ enum MonthDate {
             swap(&day, &year)
         }
         guard (1...2).contains(day.digits), year.digits == 2 || year.digits == 4 else { return nil }
-        // Two-digit years are read as by POSIX strptime, and by gateways.
+        // Two-digit years are read as by POSIX strptime, and by `WrittenTime`.
         let fullYear: Int = year.number + (year.digits == 4 ? 0 : year.number < 69 ? 2_000 : 1_900)
         let date: String = "\(padded(fullYear, 4))-\(padded(month, 2))-\(padded(day.number, 2))"
         let time: String = timeOfDay(Array(rest))
