@@ -1,5 +1,4 @@
 import Bytes
-import Crypto
 import Queries
 import Testing
 import Times

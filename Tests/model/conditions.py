@@ -3,7 +3,17 @@
 from typing import Any, NamedTuple
 
 import times
-from expressions import And, Context, Expression, NotesText, Word, asks_for_other, conjuncts, required_times, terms
+from expressions import (
+    And,
+    Context,
+    Expression,
+    NotesText,
+    Word,
+    asks_for_other,
+    conjuncts,
+    required_times,
+    terms,
+)
 from outcome_rules import OUTCOMES
 from texts import contains
 from violations import expect

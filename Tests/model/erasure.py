@@ -226,8 +226,17 @@ def preview_query(world, tree: Expression) -> tuple[str, list[str]]:
     expect(sorted(listed["unique_ids"]), ids, "the dry run of an erasure lists other events", "previews")
     if not has_negation(tree):
         anywhere = Context(is_negated=True)
-        widened = [name for name, revisions in world.model.events.items() if holds_for_erasure(tree, revisions, anywhere)]
-        expect(listed.get("inside_words", 0), len(widened) - len(ids), "an erasure miscounts the texts inside words", "previews")
+        widened = [
+            name
+            for name, revisions in world.model.events.items()
+            if holds_for_erasure(tree, revisions, anywhere)
+        ]
+        expect(
+            listed.get("inside_words", 0),
+            len(widened) - len(ids),
+            "an erasure miscounts the texts inside words",
+            "previews",
+        )
     drawn_queries.count_use(world, "erasure", Query(text=text), len(ids))
     return text, ids
 

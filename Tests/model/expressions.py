@@ -250,7 +250,9 @@ def holds_for_erasure(tree: Expression, revisions: list[Entry], context: Context
     if isinstance(tree, And | Or):
         combine: Callable[[Any], bool] = all if isinstance(tree, And) else any
         return combine(holds_for_erasure(part, revisions, context) for part in tree.parts)
-    is_of_run = isinstance(tree, Not | Outcome | Duration) or (isinstance(tree, Time) and tree.field == "started")
+    is_of_run = isinstance(tree, Not | Outcome | Duration) or (
+        isinstance(tree, Time) and tree.field == "started"
+    )
     tested: list[Entry] = [current_of(revisions)] if is_of_run else revisions
     context = context._replace(is_erasure=True)
     return any(entry.state == "live" and tree.holds(entry, context) for entry in tested)

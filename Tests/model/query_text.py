@@ -132,7 +132,9 @@ class Writer:
         before, after = ("*" * has_star for has_star in stars_of(text))
         if is_pasted and not after and self.sometimes(0.8):
             return text
-        return f"{before}{text}{after}" if before or (is_bare and self.sometimes(0.7)) else quoted(text) + after
+        return (
+            f"{before}{text}{after}" if before or (is_bare and self.sometimes(0.7)) else quoted(text) + after
+        )
 
     def field(self, term: Term) -> str:
         name, *path = field_of(term) or ()

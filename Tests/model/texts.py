@@ -45,7 +45,8 @@ def has_text(text: str, value: str, stars: Stars) -> bool:
         return bool(re.match(r"w[._@+'-]?w", "".join(classes)))
 
     return any(
-        (stars[0] or not continues(value[match.start() :: -1])) and (stars[1] or not continues(value[match.start() + len(text) - 1 :]))
+        (stars[0] or not continues(value[match.start() :: -1]))
+        and (stars[1] or not continues(value[match.start() + len(text) - 1 :]))
         for match in re.finditer(f"(?={re.escape(text)})", value)
     )
 

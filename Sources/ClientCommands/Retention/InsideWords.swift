@@ -1,6 +1,7 @@
 import Bytes
 import CommandLine
 import JSON
+import Linux
 
 /// The events that an erasure leaves, because they have its text only inside a word.
 struct InsideWords {

@@ -58,7 +58,9 @@ class TestSeveralGateways:
             assert members.items() <= cluster.call("POST", "/v1/monitors/m/update", {}).items()
 
     def test_no_simultaneous_update_of_the_mail_server_is_lost(self, cluster):
-        cluster.call("PUT", "/v1/mail", {"server": f"smtp://127.0.0.1:{cluster.port}", "from": "a@example.com"})
+        cluster.call(
+            "PUT", "/v1/mail", {"server": f"smtp://127.0.0.1:{cluster.port}", "from": "a@example.com"}
+        )
         for number in range(10):
             members = {"insecure_plain": number % 2 == 0, "from": f"a{number}@example.com"}
             send_together(cluster, "PUT", "/v1/mail", members)

@@ -62,8 +62,13 @@ class TestSelections:
     def test_a_blank_text_is_refused(self, server):
         for text in ("", " ", "**"):
             server.run("erase", "--search", text, "--at-most", "9", *REASON, code=2)
-            assert server.ask("GET", f"/v1/events?purpose=erasure&search.term={text.replace(' ', '+')}").status == 400
-            assert server.ask("POST", "/v1/erasures/records", {"search.term": text, "reason": "r"}).status == 400
+            assert (
+                server.ask("GET", f"/v1/events?purpose=erasure&search.term={text.replace(' ', '+')}").status
+                == 400
+            )
+            assert (
+                server.ask("POST", "/v1/erasures/records", {"search.term": text, "reason": "r"}).status == 400
+            )
         server.run("erase", "--query", '" "', "--at-most", "9", *REASON, code=1)
         for name in ("host_name", "q"):
             assert server.ask("GET", f"/v1/events?purpose=erasure&{name}=").status == 400

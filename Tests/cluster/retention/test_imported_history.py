@@ -1,6 +1,5 @@
 """Imported history: holds by start time, its period of recording, and the previews of its removal."""
 
-
 import pytest
 from support.expiry import event_ids, expiring, record
 from support.screen import compact_at_terminal

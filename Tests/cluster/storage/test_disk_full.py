@@ -127,7 +127,9 @@ def test_without_a_free_byte_each_refusal_names_the_disks(cluster):
 
     # The log takes commands until the space that it has reserved is used up.
     def refusal():
-        response = cluster.ask("POST", "/v1/holds", {"unique_id": f"held-{next(numbers)}", "reason": "x" * 1000})
+        response = cluster.ask(
+            "POST", "/v1/holds", {"unique_id": f"held-{next(numbers)}", "reason": "x" * 1000}
+        )
         return response.status != 200 and response
 
     numbers = itertools.count()
