@@ -94,12 +94,14 @@ package struct SubscriptionFilter {
     package static func revisions(
         of row: SubscriptionRow, _ directory: Directory?, zones: TimeZones
     ) -> EventFilter? {
-        let application = directory?.application(row.application)
-        let times = TimeReading(application?.times ?? TimeConventions(), zones: zones)
-        guard var filter = try? filter(of: row, times) else { return nil }
+        let conventions = directory?.times(of: row.application) ?? TimeConventions()
+        guard var filter = try? filter(of: row, TimeReading(conventions, zones: zones)) else {
+            return nil
+        }
         filter.wantsRemovals = false
         filter.reach = EventReach(
-            auditEvents: row.reach, administration: row.reach, of: application)
+            auditEvents: row.reach, administration: row.reach,
+            of: directory?.application(row.application))
         if row.sink?.options.contains(.administration) == true {
             filter.resources = .allAdministration
         }
