@@ -18,8 +18,8 @@ enum ReplayRoutes {
                 "newest", .number(UInt64(UInt32.max)), "start with this many of the last events"),
             .query(
                 "purpose", .words(ErasureListing.purposes),
-                "list unique_ids by an erasure's rules, and do not record the filter; needs "
-                    + "permission to erase. erasure-current tests only current revisions"),
+                "list unique_ids as an erasure does, without recording the filter; needs permission to erase"
+            ),
             .query("follow", .flag, "keep the stream open and send new events"),
             .query(
                 "removals", .flag, "add rows that say which events to delete from a copy"),
