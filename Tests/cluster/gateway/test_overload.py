@@ -28,8 +28,7 @@ class Upload:
         self.rest = self.rest[count:]
 
 
-def test_admitted_uploads_are_closed_only_once_they_stall(start_cluster):
-    server = start_cluster(serve=True, flags=("--loops", "1"))
+def test_admitted_uploads_are_closed_only_once_they_stall(server):
     uploads: list[Upload] = []
     with contextlib.ExitStack() as stack:
 

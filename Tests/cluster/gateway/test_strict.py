@@ -91,7 +91,7 @@ def operations(server: Cluster, ping_key: str) -> Iterator[Operation]:
 
 @pytest.fixture(scope="class")
 def described(server):
-    return list(operations(server, create_token(server, "planox2", kind="ping")))
+    return list(operations(server, create_token(server, "planox2", kind="ping", name="fm1")))
 
 
 class TestEveryOperation:
