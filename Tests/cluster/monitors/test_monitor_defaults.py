@@ -55,7 +55,8 @@ class TestSeveralGateways:
         for number in range(2, 12):
             members = {"failures": number, "reminder_seconds": 60 * number, "max_duration_seconds": number}
             send_together(cluster, "POST", "/v1/monitors/m/update", members)
-            assert members.items() <= cluster.call("POST", "/v1/monitors/m/update", {}).items()
+            # A change through a gateway makes sure that it knows all earlier ones.
+            assert members.items() <= cluster.call("POST", "/v1/monitors/m/update", {"misses": 1}).items()
 
     def test_no_simultaneous_update_of_the_mail_server_is_lost(self, cluster):
         cluster.call(
@@ -64,7 +65,7 @@ class TestSeveralGateways:
         for number in range(10):
             members = {"insecure_plain": number % 2 == 0, "from": f"a{number}@example.com"}
             send_together(cluster, "PUT", "/v1/mail", members)
-            assert members.items() <= cluster.call("PUT", "/v1/mail", {}).items()
+            assert members.items() <= cluster.call("PUT", "/v1/mail", {"user": ""}).items()
 
 
 def send_together(cluster, method, path, members):

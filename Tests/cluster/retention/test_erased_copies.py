@@ -31,8 +31,8 @@ def quoting(cluster, text):
     return [row for row in records(cluster) if text in json.dumps(row).lower()]
 
 
-def erase(cluster, text, *flags):
-    words = ("erase", "--search", text, "--at-most", "5", "--reason", "request 12", "--wait")
+def erase(cluster, text, *flags, reason="request 12"):
+    words = ("erase", "--search", text, "--at-most", "5", "--reason", reason, "--wait")
     return cluster.run(*words, *flags).stdout
 
 
@@ -182,7 +182,7 @@ class TestOwnRecords:
         succeed(cluster, "GET", "/v1/export?format=csv")
         before = records(cluster)
         for text in ("csv", "request 12"):
-            report = json.loads(erase(cluster, text, "--json"))
+            report = json.loads(erase(cluster, text, "--json", reason="asked"))
             assert report["records_erased"] == 0, f"records erased for {text}"
             assert report["remaining"], f"what keeps {text} is named"
         assert records(cluster)[: len(before)] == before

@@ -18,7 +18,7 @@ NOTES = {
 
 
 def post_all(server):
-    server.append([event(name, notes=[note]) for name, note in NOTES.items()], server.token)
+    server.append([event(name, notes=[note]) for name, note in NOTES.items()])
 
 
 def left(server):
@@ -89,7 +89,7 @@ def test_how_a_run_went_is_tested_on_its_current_revision(server):
     old, new = "2025-05-01T00:00:00Z", "2026-01-05T00:00:00Z"
     first = {"start_time": old, "notes": ["for ada"]}
     corrected = event("corrected", start_time=new, stop_time=new, host_name="kept")
-    server.append([event("open", **first), event("corrected", **first), corrected], server.token)
+    server.append([event("open", **first), event("corrected", **first), corrected])
     for selection in [
         ("--before", "2026-01-01"),
         ("--query", "started:<2026-01-01"),
