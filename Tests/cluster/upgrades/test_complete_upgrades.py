@@ -45,6 +45,11 @@ class SignedStore(RecordedStore):
         self.append([event("after-upgrade", notes=[turn]) for turn in (1, 2)], token=self.token)
         replaced = self.run("history", "--json", "after-upgrade").rows[0]["sequence"]
         self.run("erase", old, "--reason", "request 2", "--wait")
+        # The recorded readers are behind, so `latest` would wait for them.
+        for row in self.call("GET", "/v1/cluster/subscriptions")["subscriptions"]:
+            self.call("DELETE", f"/v1/subscriptions/{row['name']}?application={row['application']}")
+        for row in self.call("GET", "/v1/sinks")["sinks"]:
+            self.run("sink", "delete", row["name"])
         self.run("compact", "--wait")
         return dict.fromkeys(erased, "erased") | {replaced: "compacted"}
 
