@@ -106,7 +106,7 @@ class TestRevisions:
 
     def test_the_command_takes_no_finished_run_for_a_running_one(self, server):
         def exported(*flags):
-            words = ("export", "--format", "ndjson", "--no-closing-row", "--filter", "host_name:fm1")
+            words = ("export", "--format", "ndjson", "--no-closing-row", "--filter", "host_name:fms-01")
             return names(server.run(*words, *flags).rows)
 
         for flags in (("--filter", "running"), ("--filter", "outcome:running"), ("-q", "outcome:running")):

@@ -43,11 +43,11 @@ def hours_ago(hours):
 def test_dates_in_an_open_order_need_the_flag_or_a_choice(server, append):
     log = table([*(f"n{n},S,h,f,{TIME}" for n in range(MANY)), "last,S,h,f,01/12/2025 02:00Z"])
     assert "--date-order mdy or --date-order dmy" in refused(server, append, log)
-    assert "--date-order" in server.run("append", "-", input=table(["p,S,h,f,01/12/2025"]), token=server.token, code=1).stderr
+    assert "--date-order" in server.run("append", "-", "--application", "planox2", input=table(["p,S,h,f,01/12/2025"]), code=1).stderr
     assert "2025-12-01T02" in append(log, "--date-order", "dmy", "--from-line", MANY + 2, "--dry-run").stdout
     server.run("application", "update", "planox2", "--date-order", "mdy")
     assert "are read month first" in append(log).stdout
-    server.run("append", "-", input=table(["p,S,h,f,01/12/2025 02:00Z"]), token=server.token)
+    server.run("append", "-", "--application", "planox2", input=table(["p,S,h,f,01/12/2025 02:00Z"]))
     assert [row["start_time_utc"][:10] for row in stored(server)[:2]] == ["2025-01-12"] * 2
 
 
@@ -81,7 +81,7 @@ def test_misspelt_and_unnamed_columns_get_flags_that_place_them(server, append):
     assert [(row["stop_time"], row["notes"]) for row in stored(server)] == [(TIME, ["Error 301"])]
     log = f",{HEADER}\n0,b,S,h,f,{TIME}\n"
     assert "1 recorded" in append(log, *advice(refused(server, append, log), "To leave")).stdout
-    assert "“column_1”" in server.run("append", "-", input=log, token=server.token, code=1).stderr
+    assert "“column_1”" in server.run("append", "-", "--application", "planox2", input=log, code=1).stderr
 
 
 def test_a_failure_that_would_not_count_needs_a_decision(server, append):
@@ -98,7 +98,7 @@ def test_the_id_of_another_script_is_refused(server, append, names):
     log = table((f"{n},{names},{TIME},{TIME},{n}" for n in range(1, MANY + 1)), ",stop_time,notes")
     said = refused(server, append, log)
     assert f"line {MANY + 1}: the unique_id {MANY} is recorded for the script Invoices in f" in said
-    assert "Invoices" in server.run("append", "-", "--from-line", MANY + 1, input=log, token=server.token, code=1).stderr
+    assert "Invoices" in server.run("append", "-", "--application", "planox2", "--from-line", MANY + 1, input=log, code=1).stderr
     append(log, *advice(said, "To record"))
     assert len(stored(server)) == MANY + 1
     append(log, *advice(said, "To replace"))

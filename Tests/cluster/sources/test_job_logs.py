@@ -202,7 +202,6 @@ def test_a_short_first_row_does_not_hide_the_header(append):
     [
         "at,was_successful\n2026-11-24 08:00,0\n",
         "at,success,mails_ok\n2026-11-24 08:00,false,true\n2026-11-24 09:00,,true\n",
-        "at,files_ok,rc\n2026-11-24 08:00,1,2\n2026-11-24 09:00,0,0\n2026-11-24 10:00,0,0\n",
         "at,backup_succeeded,error_message\n2026-11-24 08:00,true,boom\n",
         "at,errors,cancelled,error_message\n2026-11-24 08:00,2,false,\n",
         "at,cancelled,error_message,rc\n2026-11-24 08:00,false,,1\n",
@@ -226,6 +225,13 @@ def test_a_short_first_row_does_not_hide_the_header(append):
 )
 def test_no_other_column_hides_a_failure(append, log):
     assert ", 1 failed" in append(log, *suggested(append, log), "--dry-run", code=int("#" in log)).stdout
+
+
+def test_a_count_that_may_be_a_flag_can_be_kept_as_a_note(append):
+    log = "at,files_ok,rc\n2026-11-24 08:00,1,2\n2026-11-24 09:00,0,0\n2026-11-24 10:00,0,0\n"
+    flags = [*suggested(append, log), "--dry-run"]
+    flags[1] += "," + re.search(r"Otherwise add (\S+)", append(log, *flags, code=1).stderr)[1]
+    assert "2 ok, 1 failed" in append(log, *flags).stdout
 
 
 def test_the_advice_for_a_flag_of_zeros_and_ones_makes_it_decide(append):
@@ -303,12 +309,14 @@ def test_numbers_under_a_header_that_ends_in_time_are_a_duration(append):
     assert suggested(append, log)[1].endswith(",duration_s=build_time")
 
 
-@pytest.mark.parametrize(("status", "outcomes"), [("bad_input", "2 ok, 1 failed"), ("skipped", "3 ok, 0 failed")])
-def test_an_error_message_decides_beside_an_unknown_status(append, status, outcomes):
+@pytest.mark.parametrize(
+    ("status", "code", "text"), [("bad_input", 0, "2 ok, 1 failed"), ("skipped", 1, "add notes.error=error_message")]
+)
+def test_an_error_message_decides_beside_an_unknown_status(append, status, code, text):
     log = "start,job,status,error_message\n" + "".join(
         f"2026-11-24 08:0{n},A,{cells}\n" for n, cells in enumerate(("success,", "success,", f"{status},empty file"))
     )
-    assert outcomes in append(log, *suggested(append, log), "--dry-run").stdout
+    assert text in append(log, *suggested(append, log), "--dry-run", code=code).output
 
 
 def test_an_error_message_decides_where_most_statuses_are_unknown(append):

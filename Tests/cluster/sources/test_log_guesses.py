@@ -131,7 +131,8 @@ def test_a_row_of_several_lines_counts_once_unless_those_have_times(append, rest
 def test_advice_can_be_pasted(append):
     log = log_of(status=["ok"], sites=[{"Main Shop": {"status": "failed"}}])
     flags = [*suggested(append, log), "--dry-run"]
-    assert "add outcome=sites.MainShop.status to" in append(log, *flags).stderr
+    assert "add outcome=sites.MainShop.status to" in (said := append(log, *flags, code=1).stderr)
+    assert "1 ok" in append(log, *flags, "--columns", f"{flags[1]},{said.split()[-3]}").stdout
     flags[1] += ",outcome=sites.MainShop.status"
     assert "0 ok, 1 failed" in append(log, *flags).stdout
 
@@ -244,7 +245,7 @@ def test_a_mistyped_member_changes_no_event(append):
 )
 def test_a_member_that_runs_may_lack_so_far_is_no_typo(append, use, code):
     members = {"password": "x", "fehler": 0, "stage": "load", "cost": 3, "region": "eu", "errors": 0, "hostname": "h"}
-    members |= {"email": "a@b.test", "elapsed": 4, "pid": 7, "exit_code": 0, "job_status": "failed", "run_id": "r1", "completed": False, "node": "n"}
+    members |= {"email": "a@b.test", "elapsed": 4, "pid": 7, "exit_code": 0, "job_status": "success", "run_id": "r1", "completed": False, "node": "n"}
     log = json.dumps([{"at": "2026-11-24 08:00", "finished_at": "2026-11-24 08:05", "send_time": "2026-11-24 08:01", **members}])
     flags = [word for name in ("script", "host", "file") for word in ("--set", f"{name}_name=A")]
     flags += ["--derive-id", "--other-to-notes"]
@@ -254,8 +255,8 @@ def test_a_member_that_runs_may_lack_so_far_is_no_typo(append, use, code):
 
 def test_a_failure_in_the_text_of_a_result_is_pointed_out_beside_a_success(append):
     log = log_of(success=[True] * 2, result_text=["3 mails sent", "The check failed: nobody answered. " * 9], result_file=["/var/reports/failed_logins.csv"] * 2)
-    warnings = append(log, *suggested(append, log), "--dry-run").stderr
-    assert "result_text seems to report a failure" in warnings and "result_file" not in warnings
+    said = append(log, *suggested(append, log), "--dry-run", code=1).stderr
+    assert "add outcome=result_text to --columns" in said and "result_file" not in said
 
 
 def test_runs_that_all_wait_are_not_finished(append):

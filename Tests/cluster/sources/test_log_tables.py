@@ -177,6 +177,8 @@ def test_suggested_flags_work_in_a_shell(box):
             text = random_table(chance, width, has_header)
             advice = box.run("append", write(box, "table.csv", text)).expect(1, "add these flags: --columns ").output
             flags = advice.split("add these flags: ")[1].strip()
+            if "If they have finished, add --set duration=0s" in advice:
+                flags += " --set duration=0s"
             result = shell(box, f"daybook append table.csv --dry-run {flags}")
             assert result.code == 0 and "3 events read" in result.output, f"{flags} for {text}: {result}"
 
@@ -311,7 +313,7 @@ class TestDates:
 
 
 OMISSION = ("--columns", "=Password")
-OTHERS = ("--set", "host_name=fms1", "--derive-id", "--other-to-notes")
+OTHERS = ("--set", "host_name=fms1", "--set", "duration=0s", "--derive-id", "--other-to-notes")
 
 
 def test_a_column_is_left_out_wherever_its_flag_stands(box):

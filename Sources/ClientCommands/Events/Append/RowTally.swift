@@ -247,10 +247,12 @@ struct RowTally {
     ) {
         guard hiddenFailure == nil, !name.contains(Self.listMark), !options.places(note: name)
         else { return }
+        // A shell or a comma would end the name.
+        let note = "notes." + name.filter { $0.isLetter || $0.isNumber || "_.".contains($0) }
         hiddenFailure =
             "line \(line): \(name.abbreviated) “\(Table.shorten(text, to: 40))” seems to report a failure, but the run "
             + "would not count as failed. If it should, \(options.advice(toUse: name, as: target)). "
-            + "Otherwise \(options.advice(toUse: name, as: "notes." + name))"
+            + "Otherwise \(options.advice(toUse: name, as: note))"
     }
 
     private func target(forFailureIn name: String) -> String {
