@@ -94,6 +94,7 @@ def described(server):
     return list(operations(server, create_token(server, "planox2", kind="ping", name="fm1")))
 
 
+@pytest.mark.cluster(token_flags=("--application", "planox2"))
 class TestEveryOperation:
     def test_an_unknown_or_misspelt_parameter_is_refused_and_changes_nothing(self, server, described):
         assert server.post("kept").status == 200
