@@ -128,7 +128,7 @@ import Testing
         method.method = "PUT"
         strict.target += "?strict=true"
         coding.headers = [("Content-Encoding", "private")]
-        foreign.headers = [("Authorization", "Bearer private")]
+        foreign.headers = [("Authorization", "Bearer dbk_private")]
         let time = TestRequest.create(["start_time": "\"private\""])
         let application = TestRequest.create(["application": "\"planoorder\""])
         var (wide, slashes) = (TestRequest.create(), TestRequest.create())

@@ -168,7 +168,7 @@ import Testing
             var request = TestRequest(
                 method: route.methods[0].name,
                 target: String(decoding: route.path.prefix, as: UTF8.self),
-                headers: [("Authorization", "Bearer \(token)")], body: Array("{\"x\":1}".utf8))
+                headers: [("Authorization", "Bearer \(token)")], body: Array("{\"_\":1}".utf8))
             if request.target.hasSuffix("/") {
                 request.target += "u" + String(decoding: route.path.suffix, as: UTF8.self)
             }

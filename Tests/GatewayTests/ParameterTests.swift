@@ -136,17 +136,17 @@ import Testing
         #expect(gateway.answer(request).status == 200)
     }
 
-    @Test func `a bearer wins over both, even a bad one`() {
+    @Test func `a bearer token of Daybook wins over both, even a bad one`() {
         var gateway = TestGateway()
         var request = TestRequest.create([:], token: "nonsense")
         request.headers = [("Authorization", "bearer  \(TestGateway.application.text)")]
         #expect(gateway.answer(request).status == 200)
         request = .create()
-        for value in ["Bearer nonsense", "Bearer"] {
+        for value in ["Bearer dbk_nonsense", "Bearer dbk_"] {
             request.headers = [("Authorization", value)]
             #expect(gateway.answer(request).status == 401, "\(value)")
         }
-        for value in ["Basic eDp5", "Bearers a", "Bear", ""] {
+        for value in ["Basic eDp5", "Bearers a", "Bear", "", "Bearer nonsense", "Bearer"] {
             request.headers = [("Authorization", value)]
             #expect(gateway.answer(request).status == 200, "\(value)")
         }

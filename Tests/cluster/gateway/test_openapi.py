@@ -49,7 +49,7 @@ def try_route(cluster, route, operation, headers):
     content = operation.get("requestBody", {}).get("content", {})
     kind = next(iter(content), None)
     body = (
-        {"text/plain": b"eyJ4IjoxfQ==", "application/json": b'{"x":1}'}.get(kind, b"{}") if content else b""
+        {"text/plain": b"eyJfIjoxfQ==", "application/json": b'{"_":1}'}.get(kind, b"{}") if content else b""
     )
     return ask(
         cluster.port, method, path.replace("{unique_id}", "none"), body, [*headers, ("Content-Type", kind)]

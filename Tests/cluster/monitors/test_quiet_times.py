@@ -269,7 +269,7 @@ class TestOneServer:
             ({"host_name": "a"}, "it is required"),
             ({"host_name": "", "until": LATER}, "at least one character"),
             ({"host_name": "a" * 256, "until": LATER}, "255 bytes"),
-            ({"host": "a", "until": LATER}, "unknown member"),
+            ({"host": "a", "until": LATER}, "no such parameter"),
             ({"from": LATER, "until": "2098-01-01T00:00:00Z"}, "after from"),
             ({"from": "2020-01-01T00:00:00Z", "duration_seconds": 60}, "in the future"),
             ({"from": "9999-12-31T23:59:00Z", "duration_seconds": 3_600}, "year 9999"),

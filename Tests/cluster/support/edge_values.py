@@ -111,7 +111,7 @@ class Operation:
                 members[name] = value
         request = Request(self.method, path + ("?" if query else "") + "&".join(query), label)
         if self.has_body:
-            body = json.dumps([members] if self.is_bulk else members or {"unused": 1}).encode()
+            body = json.dumps([members] if self.is_bulk else members or {"_": 1}).encode()
             request.body = base64.b64encode(body) if self.is_base64 else body
             request.headers = [("Content-Type", "text/plain" if self.is_base64 else "application/json")]
         return request
