@@ -88,12 +88,13 @@ package struct RowConversion {
                 return .fault(EventFile.tooLong)
             }
             // An export has its texts in quotes, until a spreadsheet saves it.
-            if field.form == .text, !(isExport && cells[last].isQuoted), Self.isRounded(text[...]) {
+            let isAsPosted = isExport && cells[last].isQuoted
+            if field.form == .text, !isAsPosted, Self.isRounded(text[...]) {
                 return .fault(
                     "\(String(decoding: text, as: UTF8.self).abbreviated) is a number that the "
                         + "spreadsheet has shortened: format the column as text")
             }
-            if field.isTime, !isNativeTime { hasForeignTime = true }
+            if field.isTime, !isAsPosted, !isNativeTime { hasForeignTime = true }
             content.append(content.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
             content.append(contentsOf: field.name)
             append(field.form, to: &content)

@@ -56,7 +56,9 @@ def test_live_runs_are_stored_at_their_true_moments(start_cluster, name):
 
 
 def test_the_store_keeps_the_zone_in_which_it_was_founded(start_cluster):
-    server = start_cluster(serve=True, token_flags=APPLICATION, environment={"TZ": ":/usr/share/zoneinfo/Asia/Tokyo"})
+    server = start_cluster(
+        serve=True, token_flags=APPLICATION, environment={"TZ": ":/usr/share/zoneinfo/Asia/Tokyo"}
+    )
     server.post("one")
     server.seal()
     server.restart(environment={"TZ": "Europe/Vienna"})
@@ -147,7 +149,9 @@ class TestStoredMoments:
     def test_a_recovery_has_them(self, source):
         source.stop()
         source.offline("verify", source.data())
-        source.offline("restore", source.directory / "backup", "--data", source.data(), "--replace", "--keep-tokens")
+        source.offline(
+            "restore", source.directory / "backup", "--data", source.data(), "--replace", "--keep-tokens"
+        )
         source.start_all()
         source.run("recover", source.data())
         assert starts(source) == dict(self.MOMENTS)

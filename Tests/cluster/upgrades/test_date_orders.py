@@ -10,7 +10,9 @@ def test_only_an_order_that_somebody_set_stays(scratch):
 
         def settings():
             rows = store.call("POST", "/api/v1/applications/index", {})["data"]["results"]
-            return {row["slug"]: (row["time_zone"], row["date_order"]) for row in rows if row["slug"] in changes}
+            return {
+                row["slug"]: (row["time_zone"], row["date_order"]) for row in rows if row["slug"] in changes
+            }
 
         changes = {"untouched": [], "month": ["mdy"], "day": ["mdy", "dmy"], "deleted": ["mdy"]}
         for slug, orders in changes.items():

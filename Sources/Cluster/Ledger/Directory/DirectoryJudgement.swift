@@ -221,8 +221,7 @@ extension Directory {
             guard isDeployed || !(name.hasPrefix("services/") || name.hasPrefix("routes/")) else {
                 throw .needed
             }
-        case .mail(.rules(let source)):
-            guard (try? MailRules(source)) != nil else { throw .malformed }
+        case .mail(.rules(let text)): if (try? MailRules(text)) == nil { throw .malformed }
         case .mail(.read(let id)):
             guard mail.notification(id) != nil else { throw .unknownNotification }
         case .target(let change): try validate(change)
