@@ -13,7 +13,7 @@ STARTS = {"old-year": "2026-01-01T01:00:00Z", "new-year": "2026-01-01T07:00:00Z"
 MIDNIGHT = "2026-01-01T00:00:00-06:00"
 
 
-@pytest.mark.cluster(serve=True)
+@pytest.mark.cluster(serve=True, token_flags=("--application", "planoorder"))
 class TestApplicationInAnotherZone:
     @pytest.fixture(params=["application", "administrator"])
     def token(self, request, cluster):
