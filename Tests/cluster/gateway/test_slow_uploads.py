@@ -63,7 +63,13 @@ def append_slowly(server, path):
         threads.submit(relay, listener, server.port, threads, sockets)
         try:
             return server.run(
-                "append", path, "--copy", "--wait", "0", "--to", f"http://127.0.0.1:{listener.getsockname()[1]}"
+                "append",
+                path,
+                "--copy",
+                "--wait",
+                "0",
+                "--to",
+                f"http://127.0.0.1:{listener.getsockname()[1]}",
             )
         finally:
             listener.shutdown(socket.SHUT_RDWR)

@@ -183,7 +183,9 @@ def test_the_commands_for_clients(terminal, server):
     terminal.write("events.csv", f"unique_id,script_name,host_name,file_name,start_time\ncsv-1{row}")
     terminal.write("scripts.csv", f"UUID,Script,Server,file_name,start_time\ncsv-2{row}")
     terminal.run(guide("events.csv --application planox2 --dry-run", "importing"), "2026-11-24T08:15:30")
-    terminal.run(guide("append events.csv --application planox2\n", "importing") + guide("scripts.csv", "importing"))
+    terminal.run(
+        guide("append events.csv --application planox2\n", "importing") + guide("scripts.csv", "importing")
+    )
     terminal.run(guide("@events.ndjson", "clients"), '"duplicate":false')
     terminal.run(guide("gzip -c", "docs/reference/http-api.md"), '"duplicate":true')
     rows = terminal.run(replaced(guide("from=0&strict", "clients"), {"&follow=true": ""}))

@@ -24,7 +24,9 @@ class TestExportFiles:
         runs.run("export", "-o", tmp_path / name, "--format", "csv")
         assert (tmp_path / name).read_text(encoding="utf-8-sig").startswith("sequence,")
 
-    @pytest.mark.parametrize(("name", "start"), [("a.jsonl", "{"), ("a.NDJSON", "{"), ("v1.2/runs", "sequence,")])
+    @pytest.mark.parametrize(
+        ("name", "start"), [("a.jsonl", "{"), ("a.NDJSON", "{"), ("v1.2/runs", "sequence,")]
+    )
     def test_the_ending_gives_the_format(self, runs, tmp_path, name, start):
         path = tmp_path / name
         path.parent.mkdir(exist_ok=True)

@@ -72,7 +72,9 @@ class TestAppendOfAFile:
 class TestAppendOfStandardInput:
     def test_append_succeeds_though_three_leaders_are_killed(self, cluster):
         lines = EVENTS.read_bytes().splitlines(keepends=True)
-        with cluster.spawn("append", "-", "--date-order", "mdy", token=cluster.token, stdin=subprocess.PIPE) as append:
+        with cluster.spawn(
+            "append", "-", "--date-order", "mdy", token=cluster.token, stdin=subprocess.PIPE
+        ) as append:
             with append.process.stdin as pipe:
                 for first in range(0, len(lines), 500):
                     pipe.writelines(lines[first : first + 250])

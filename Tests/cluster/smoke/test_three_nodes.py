@@ -40,7 +40,9 @@ class TestSampleEvents:
         )
 
     def test_importing_the_whole_file_adds_only_the_second_half(self, cluster):
-        result = cluster.run("append", Path(FILES, "events-2k.ndjson"), "--date-order", "mdy", "--json", token=cluster.token).json
+        result = cluster.run(
+            "append", Path(FILES, "events-2k.ndjson"), "--date-order", "mdy", "--json", token=cluster.token
+        ).json
         assert result["recorded"] + result["duplicates"] == len(EVENTS)
         assert result["duplicates"] >= 1000
 

@@ -31,6 +31,10 @@ def refused(server, append, log, *flags):
     return said
 
 
+def piped(server, log, *flags, code=1):
+    return server.run("append", "-", "--application", "planox2", *flags, input=log, code=code).stderr
+
+
 def advice(said, lead):
     """The flags that follow these words."""
     return shlex.split(re.search(rf"{lead}.*? add (--.*?)(\. |$)", said.strip())[1])
@@ -43,11 +47,14 @@ def hours_ago(hours):
 def test_dates_in_an_open_order_need_the_flag_or_a_choice(server, append):
     log = table([*(f"n{n},S,h,f,{TIME}" for n in range(MANY)), "last,S,h,f,01/12/2025 02:00Z"])
     assert "--date-order mdy or --date-order dmy" in refused(server, append, log)
-    assert "--date-order" in server.run("append", "-", "--application", "planox2", input=table(["p,S,h,f,01/12/2025"]), code=1).stderr
-    assert "2025-12-01T02" in append(log, "--date-order", "dmy", "--from-line", MANY + 2, "--dry-run").stdout
+    assert "--date-order" in piped(server, table(["p,S,h,f,01/12/2025"]))
+    assert (
+        "2025-12-01T02"
+        in append(log, "--date-order", "dmy", "--from-line", str(MANY + 2), "--dry-run").stdout
+    )
     server.run("application", "update", "planox2", "--date-order", "mdy")
     assert "are read month first" in append(log).stdout
-    server.run("append", "-", "--application", "planox2", input=table(["p,S,h,f,01/12/2025 02:00Z"]))
+    piped(server, table(["p,S,h,f,01/12/2025 02:00Z"]), code=0)
     assert [row["start_time_utc"][:10] for row in stored(server)[:2]] == ["2025-01-12"] * 2
 
 
@@ -55,7 +62,9 @@ def test_dates_in_an_open_order_need_the_flag_or_a_choice(server, append):
 def test_a_nightly_import_needs_no_flag(server, append, form):
     moments = [hours_ago(25), hours_ago(1)]
     append(table(f"n{n},S,h,f,{moment:{form} %H:%MZ}" for n, moment in enumerate(moments)))
-    assert [row["start_time_utc"][:16] for row in stored(server)] == [f"{moment:%Y-%m-%dT%H:%M}" for moment in moments]
+    assert [row["start_time_utc"][:16] for row in stored(server)] == [
+        f"{moment:%Y-%m-%dT%H:%M}" for moment in moments
+    ]
 
 
 def test_an_order_that_the_file_disproves_is_refused(server, append):
@@ -66,7 +75,10 @@ def test_an_order_that_the_file_disproves_is_refused(server, append):
 @pytest.mark.parametrize("kind", ["table", "json"])
 def test_a_value_that_nothing_takes_needs_a_flag(server, append, kind):
     statuses = [""] * MANY + ["failed"]
-    runs = [event(f"n{n}", start_time=TIME, stop_time=TIME, status=status, spare=None) for n, status in enumerate(statuses)]
+    runs = [
+        event(f"n{n}", start_time=TIME, stop_time=TIME, status=status, spare=None)
+        for n, status in enumerate(statuses)
+    ]
     rows = (f"{run['unique_id']},S,h,f,{TIME},{TIME},{run['status']}," for run in runs)
     log = table(rows, ",stop_time,status,spare") if kind == "table" else json_lines(runs)
     said = refused(server, append, log)
@@ -81,7 +93,7 @@ def test_misspelt_and_unnamed_columns_get_flags_that_place_them(server, append):
     assert [(row["stop_time"], row["notes"]) for row in stored(server)] == [(TIME, ["Error 301"])]
     log = f",{HEADER}\n0,b,S,h,f,{TIME}\n"
     assert "1 recorded" in append(log, *advice(refused(server, append, log), "To leave")).stdout
-    assert "“column_1”" in server.run("append", "-", "--application", "planox2", input=log, code=1).stderr
+    assert "“column_1”" in piped(server, log)
 
 
 def test_a_failure_that_would_not_count_needs_a_decision(server, append):
@@ -98,7 +110,7 @@ def test_the_id_of_another_script_is_refused(server, append, names):
     log = table((f"{n},{names},{TIME},{TIME},{n}" for n in range(1, MANY + 1)), ",stop_time,notes")
     said = refused(server, append, log)
     assert f"line {MANY + 1}: the unique_id {MANY} is recorded for the script Invoices in f" in said
-    assert "Invoices" in server.run("append", "-", "--application", "planox2", "--from-line", MANY + 1, input=log, code=1).stderr
+    assert "Invoices" in piped(server, log, "--from-line", str(MANY + 1))
     append(log, *advice(said, "To record"))
     assert len(stored(server)) == MANY + 1
     append(log, *advice(said, "To replace"))
@@ -106,14 +118,30 @@ def test_the_id_of_another_script_is_refused(server, append, names):
 
 
 def test_one_file_cannot_give_an_id_to_two_runs(server, append):
-    assert "another script or file in line 2" in refused(server, append, table([f"1,A,h,f,{TIME}", f"1,B,h,f,{TIME}"]))
-    assert "another start_time in line 2" in refused(server, append, table([f"1,A,h,f,{TIME}", "1,A,h,f,2025-11-25"]))
-    assert "2 recorded" in append(json_lines([event("1", start_time=TIME), event("1", start_time="2025-11-25")])).stdout
+    assert "another script or file in line 2" in refused(
+        server, append, table([f"1,A,h,f,{TIME}", f"1,B,h,f,{TIME}"])
+    )
+    assert "another start_time in line 2" in refused(
+        server, append, table([f"1,A,h,f,{TIME}", "1,A,h,f,2025-11-25"])
+    )
+    assert (
+        "2 recorded"
+        in append(json_lines([event("1", start_time=TIME), event("1", start_time="2025-11-25")])).stdout
+    )
 
 
 def test_a_revision_needs_a_token_that_can_compare_it(server, append, tmp_path):
     token = tmp_path / "token"
-    server.run("token", "create", "--application", "planox2", "--permission", "audit_events_fmp/create", "--out", token)
+    server.run(
+        "token",
+        "create",
+        "--application",
+        "planox2",
+        "--permission",
+        "audit_events_fmp/create",
+        "--out",
+        token,
+    )
     start, stop = (table([f"1,A,h,f,{TIME},{end}"], ",stop_time") for end in ("", TIME))
     for counts in ("1 recorded", "1 already there"):
         assert counts in append(start, "--token-file", token).stdout
@@ -132,21 +160,50 @@ def test_a_run_that_may_still_stop_is_left_for_the_next_import(server, append, t
     totals = append(log(""), *flags).json
     assert (totals["recorded"], totals["unfinished"], totals["next_line"]) == (2, 1, 3)
     assert append(log(new), *flags).json["recorded"] == 1
-    assert {row["script_name"]: row["outcome"] for row in stored(server)} == {"Lost": "running", "Slow": "ok", "Quick": "ok"}
+    assert {row["script_name"]: row["outcome"] for row in stored(server)} == {
+        "Lost": "running",
+        "Slow": "ok",
+        "Quick": "ok",
+    }
     assert len(stored(server)) == 3
 
 
 @pytest.mark.parametrize(
     ("log", "flags", "text", "remedy"),
     [
-        (table([f"a,S,h,f,{TIME}", f"{HEADER},stop_time", f"b,S,h,f,{TIME},"]), (), "1 row with a date", ("--from-line", "3")),
-        (table([f"f,\x80,h,f,{TIME}"]).encode("latin1"), ("--encoding", "latin1"), "windows-1252", ("--encoding", "windows-1252")),
-        (table([f"a,S,h,f,{TIME},90"], ",took"), ("--columns", "duration=took"), "duration_ms", ("--columns", "duration_s=took")),
+        (
+            table([f"a,S,h,f,{TIME}", f"{HEADER},stop_time", f"b,S,h,f,{TIME},"]),
+            (),
+            "1 row with a date",
+            ("--from-line", "3"),
+        ),
+        (
+            table([f"f,\x80,h,f,{TIME}"]).encode("latin1"),
+            ("--encoding", "latin1"),
+            "windows-1252",
+            ("--encoding", "windows-1252"),
+        ),
+        (
+            table([f"a,S,h,f,{TIME},90"], ",took"),
+            ("--columns", "duration=took"),
+            "duration_ms",
+            ("--columns", "duration_s=took"),
+        ),
         (table([f",S,h,f,{TIME}"]), ("--derive-id",), "would never end", ("--set", "duration=0s")),
         (f"{HEADER},notes\nd,S,h,f,2026-11-2", (), "cut off", None),
         (json.dumps(event("a")), ("--columns", HEADER), "FIELD=MEMBER", None),
-        (json.dumps(event("a", user={"pin": 7})), ("--other-to-notes", "--columns", "=user.pin"), "nested", None),
-        (json.dumps(event("a", password="x")), ("--other-to-notes", "--columns", "=pasword"), "did you mean password", None),
+        (
+            json.dumps(event("a", user={"pin": 7})),
+            ("--other-to-notes", "--columns", "=user.pin"),
+            "nested",
+            None,
+        ),
+        (
+            json.dumps(event("a", password="x")),
+            ("--other-to-notes", "--columns", "=pasword"),
+            "did you mean password",
+            None,
+        ),
     ],
     ids=["rows-above", "encoding", "unit", "no-stop", "cut", "list", "nested-secret", "misspelt-secret"],
 )

@@ -191,7 +191,9 @@ class TestCheckpoints:
 
 def test_a_dry_run_shows_the_first_events_as_they_are_read_and_records_none(server):
     before = len(recorded(server))
-    said = server.run("append", INPUTS / "excel-comma.csv", "--date-order", "mdy", "--dry-run", token=server.token).stdout
+    said = server.run(
+        "append", INPUTS / "excel-comma.csv", "--date-order", "mdy", "--dry-run", token=server.token
+    ).stdout
     for text in ("table with commas, utf-8", "line 2", "comma-1", "Prüfen", "2 events read, none recorded"):
         assert text in said
     assert len(recorded(server)) == before

@@ -4,9 +4,9 @@ import contextlib
 import fcntl
 import os
 import random
+import resource
 import select
 import shlex
-import resource
 import signal
 import socket
 import subprocess
@@ -152,7 +152,10 @@ def test_the_record_lacks_what_others_write_to_the_same_file(site):
     with log.open("ab") as file:
         job = ["sh", "-c", 'echo foreign >> "$0"; echo out; echo error >&2', str(log)]
         site.run("file", job, stdout=file, stderr=file)
-    assert (log.read_text(), site.note("file")["output"]) == ("earlier\nforeign\nout\nerror\n", "out\nerror\n")
+    assert (log.read_text(), site.note("file")["output"]) == (
+        "earlier\nforeign\nout\nerror\n",
+        "out\nerror\n",
+    )
 
 
 def test_a_file_that_cannot_take_the_output_fails_the_command(site):
@@ -167,7 +170,16 @@ def test_a_file_that_cannot_take_the_output_fails_the_command(site):
 
 def test_a_token_that_may_only_create_records_start_and_stop(site):
     token = site.directory / "create.token"
-    site.server.run("token", "create", "--application", "planox2", "--permission", "audit_events_fmp/create", "--out", token)
+    site.server.run(
+        "token",
+        "create",
+        "--application",
+        "planox2",
+        "--permission",
+        "audit_events_fmp/create",
+        "--out",
+        token,
+    )
     assert site.run("least", ["true"], env={"DAYBOOK_TOKEN_FILE": str(token)}).stderr == b""
     assert [row["outcome"] for row in site.revisions("least")] == ["running", "ok"]
 

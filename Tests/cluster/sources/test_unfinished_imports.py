@@ -27,6 +27,7 @@ def proxy(server):
                     answers[position] = NOT_READY
             text = b"\n".join(answers)
             self.send_response(response.status)
+            self.send_header("Content-Type", response.header("content-type"))
             self.send_header("Content-Length", str(len(text)))
             self.end_headers()
             self.wfile.write(text)

@@ -198,7 +198,9 @@ def test_search_finds_every_event(store):
 
 @each_store()
 def test_events_that_were_posted_before_are_duplicates(store):
-    totals = store.run("append", store.directory / "more.ndjson", "--date-order", "mdy", "--json", token=store.token).json
+    totals = store.run(
+        "append", store.directory / "more.ndjson", "--date-order", "mdy", "--json", token=store.token
+    ).json
     assert (totals["recorded"], totals["refused"]) == (0, 0)
     assert totals["duplicates"] + totals["erased"] == store.read("more.ndjson").count("\n") + 1
 
