@@ -9,7 +9,7 @@ PERMISSIONS = ["monitors/*", "holds/*", "notifications/*", "scripts/dismiss", "a
 OWNERS = {"shop": {"application": "shop"}, "payroll": {"application": "payroll"}, "all": {}}
 MONITOR_CHANGES = [
     ("POST", "/update", {"failures": 5}),
-    ("POST", "/mute", {"until": "2099-01-01T00:00:00Z"}),
+    ("POST", "/mute", {"duration_seconds": 3600}),
     ("POST", "/mute", {"host_name": "fm1", "duration_seconds": 3600}),
     ("POST", "/unmute", None),
     ("POST", "/test", None),

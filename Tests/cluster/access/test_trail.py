@@ -2,6 +2,7 @@
 
 import ipaddress
 import json
+from datetime import date, timedelta
 
 import pytest
 from support.expiry import expire, expiring, record_singly
@@ -188,7 +189,7 @@ class TestEveryChange:
         }
         walk("POST /v1/monitors", monitor, "shop", failures=(None, 1))
         walk("POST /v1/monitors/{name}/update", {"failures": 5}, "shop", "imports", failures=(1, 5))
-        until_time = "2099-01-01T00:00:00.000000Z"
+        until_time = f"{date.today() + timedelta(9)}T00:00:00.000000Z"
         walk(
             "POST /v1/monitors/{name}/mute",
             {"until": until_time},

@@ -119,7 +119,7 @@ class TestOneServer:
 
     def test_after_removal_a_monitors_test_says_what_is_missing(self, server):
         server.run("mail", "delete")
-        assert "waiting: mail is not set up" in server.run("monitor", "test", "all").stdout
+        assert "waiting: mail is not set up" in server.run("monitor", "test", "all", code=3).stdout
 
 
 def test_a_gateway_that_may_reach_the_server_sends_for_one_that_may_not(start_cluster, tls, exim):

@@ -1,7 +1,7 @@
 """Every page and dialog opens without an error in Firefox and WebKitGTK, and a period is chosen by days."""
 
 import re
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from urllib.parse import parse_qsl
 
@@ -165,10 +165,12 @@ class Walk:
     def test_a_mute_ends_with_its_last_day(self, tab, site):
         tab.open("monitors")
         tab.press("Mute")
-        tab.type("#until-day", "01/31/2090")
+        # The next 31 January that is at least a week away.
+        year = (datetime.now(UTC) + timedelta(342)).year
+        tab.type("#until-day", f"01/31/{year}")
         tab.type("#until-time", Keys.END + 5 * Keys.BACKSPACE)
         tab.press("Mute")
-        assert site.call("GET", "/v1/monitors/jobs")["muted_until"].startswith("2090-01-31T23:00:00")
+        assert site.call("GET", "/v1/monitors/jobs")["muted_until"].startswith(f"{year}-01-31T23:00:00")
 
     def test_dialogs_that_follow_a_change(self, tab):
         tab.open("people")

@@ -341,14 +341,14 @@ class TestOverview:
         joined = json.loads(command(server, "scripts", "--json"))
         assert (len(set(map(key_of, joined["scripts"]))), joined["complete"]) == (before + 1_000, True)
 
-    def test_of_several_schedules_a_row_has_the_one_due_first_unless_that_is_dismissed(self, server, now):
+    def test_of_several_schedules_a_row_has_the_one_due_first_unless_that_is_retired(self, server, now):
         for host, age in (("old", 3.5), ("first", 0.6), ("second", 0.2)):
             server.append([Run("Spread", now - (age + n) * HOUR, host=host).event() for n in range(240)])
         row = get(server, search="Spread")["scripts"][0]
         assert (row["schedule"]["host_name"], row["schedule_count"]) == ("old", 3)
         message = row["details"][0]["message"]
         assert message.startswith("3 expected runs on old are missing. The earliest should have started 2 hours")
-        command(server, "scripts", "dismiss", "Spread")
+        command(server, "scripts", "retire", "Spread", "--host", "old")
         assert " on first, and 2 more" in command(server, "scripts")
 
 
