@@ -36,6 +36,15 @@ struct ErasedQuotes {
     var isIncomplete: Bool { unchecked != nil || !remaining.isEmpty }
     var isEmpty: Bool { records.isEmpty && notificationCount == 0 }
 
+    /// The number of records, notifications and settings that have `text`. It erases nothing.
+    static func count(of text: String, as parameter: StaticString, _ client: HTTPClient) throws
+        -> Int
+    {
+        var quotes = ErasedQuotes()
+        try quotes.search(for: text, as: parameter, reason: nil, retries: false, client)
+        return quotes.listed.count + Int(clamping: quotes.notificationCount)
+    }
+
     /// Searches for `text`, and with a `reason` erases what can be erased. `parameter` is
     /// `search.term` or `q`.
     mutating func search(

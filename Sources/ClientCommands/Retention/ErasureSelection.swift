@@ -75,7 +75,9 @@ struct ErasureSelection {
     }
 
     /// A filter of times as a term of a query. `sent` is the filter with its time as a moment.
-    private static func understand(_ given: GivenFilter, sent: String, _ client: HTTPClient) throws -> String {
+    private static func understand(_ given: GivenFilter, sent: String, _ client: HTTPClient) throws
+        -> String
+    {
         let filter: String = given.filter
         guard let (condition, value) = EventCondition.named(in: filter), let value else {
             return filter
@@ -131,7 +133,13 @@ struct ErasureSelection {
         }
         if let widenedQuery { flags = flags.setting("query", to: widenedQuery) }
         let all = try events(widened, widenedQuery.map { try QueryMatches($0, client) } ?? matches)
-        return InsideWords(among: all, beside: matched, selectedBy: flags)
+        // As in `quotes`, the cluster's own records are searched for the term, or else for the query.
+        let parameter: StaticString = term == nil ? "q" : "search.term"
+        let counts = try [term ?? matches?.query, flags.value("search") ?? widenedQuery].map {
+            try ErasedQuotes.count(of: $0 ?? "", as: parameter, client)
+        }
+        return InsideWords(
+            among: all, beside: matched, records: max(counts[1] - counts[0], 0), selectedBy: flags)
     }
 
     /// Texts, names and recording times may match any revision. The other conditions say how a run went,

@@ -3,15 +3,21 @@ import CommandLine
 import JSON
 import Linux
 
-/// The events that an erasure leaves, because they have its text only inside a word.
+/// The events and records that an erasure leaves, because they have its text only inside a word.
 struct InsideWords {
     private let count: Int
+    /// The cluster's own records and settings.
+    private let records: Int
     /// These events and those that match.
     private let total: Int
     /// The flags that select all of them, as words for a shell.
     private let flags: String
 
-    init(among all: MatchedEvents, beside matched: MatchedEvents, selectedBy arguments: Arguments) {
+    init(
+        among all: MatchedEvents, beside matched: MatchedEvents, records: Int,
+        selectedBy arguments: Arguments
+    ) {
+        self.records = records
         count = all.ids.count { matched.sequences(of: $0) == nil }
         total = all.ids.count
         let connection = Flag.connection.filter { arguments.origins[$0.name] == .flag }
@@ -24,15 +30,20 @@ struct InsideWords {
 
     /// `erased`: the number of matching events that are gone by now.
     func print(erased: Int) {
-        guard count > 0 else { return }
-        let events = Counted.text(count, "other event has", "other events have")
+        guard count + records > 0 else { return }
+        var subjects: [String] = count > 0 ? [Counted.text(count, "other event")] : []
+        if records > 0 {
+            subjects.append(Counted.text(records, "record or setting", "records or settings"))
+        }
+        let events = subjects.joined(separator: " and ") + (count + records > 1 ? " have" : " has")
         StandardStream.error.write(
             Printable.text(
                 "\(events) the text only inside a word. To erase those too: daybook erase\(flags) "
-                    + "--at-most \(max(total - erased, count))") + "\n")
+                    + "--at-most \(max(total - erased, count, 1))") + "\n")
     }
 
     func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
         object.member("inside_words", UInt64(count), to: &output)
+        object.member("records_inside_words", UInt64(records), to: &output)
     }
 }

@@ -301,7 +301,7 @@ class TestOneServer:
 
     def test_an_erasure_names_a_quiet_time_and_erases_its_record_once_it_is_gone(self, server):
         watch = Watch(server, "erased")
-        erase = ("erase", "--search", "mustermann", "--at-most", "1", "--reason", "request", "--wait")
+        erase = ("erase", "--search", "*mustermann*", "--at-most", "1", "--reason", "request", "--wait")
         watch.run("mute", "--host", "pc-mustermann", "--for", "1d")
         watch.run("mute", "--script", "Mustermann's pay", "--for", "2s")
         until(lambda: len(watch.quiet_times()) == 1, TIMEOUT, "the short one is over", 0.1)

@@ -37,7 +37,7 @@ def test_the_printed_command_erases_what_has_the_text_only_inside_a_word(server,
     assert (done.json["erased"], done.json["inside_words"], done.json["records"]) == (2, 3, [])
     assert left(server) == {"joann", "jo.ann", "abroad", "bob"}
 
-    assert "3 other events have the text only inside a word" in done.stderr
+    assert "3 other events and 1 record or setting have the text only inside a word" in done.stderr
     command = shlex.split(done.stderr.split("To erase those too: daybook ")[1].splitlines()[0])
     assert command[-2:] == ["--at-most", "3"] and "--filter=host_name:fms-01" in command
     again = server.run(*command, "--json")
