@@ -160,6 +160,9 @@ def test_compacted_events_are_counted_apart_and_only_they_are_recorded_anew(stor
     advice = re.search(r"--anew \S+", done.stderr)[0].split()
     assert [target.run("append", path, *advice, "--json").json["recorded"] for _ in range(2)] == [1, 0]
     assert current(target, "aged") == {"aged-old~2": before["aged-old"], "aged-kept": before["aged-kept"]}
+    # A removed event has nothing that another script could replace.
+    path.write_bytes(json_lines([run("aged", "old", "ok", script_name="successor")]))
+    assert target.run("append", path, "--json").json["recorded"] == 1
 
 
 @pytest.mark.parametrize("form", ["csv", "ndjson"])

@@ -55,7 +55,7 @@ def test_dates_in_an_open_order_need_the_flag_or_a_choice(server, append):
     server.run("application", "update", "planox2", "--date-order", "mdy")
     assert "are read month first" in append(log).stdout
     piped(server, table(["p,S,h,f,01/12/2025 02:00Z"]), code=0)
-    assert [row["start_time_utc"][:10] for row in stored(server)[:2]] == ["2025-01-12"] * 2
+    assert [row["start_time_utc"][:10] for row in stored(server)[-2:]] == ["2025-01-12"] * 2
 
 
 @pytest.mark.parametrize("form", ["%d/%m/%Y", "%m/%d/%Y"])

@@ -27,7 +27,8 @@ def proxy(server):
                     answers[position] = NOT_READY
             text = b"\n".join(answers)
             self.send_response(response.status)
-            self.send_header("Content-Type", response.header("content-type"))
+            if count := response.header("daybook-events"):
+                self.send_header("Daybook-Events", count)
             self.send_header("Content-Length", str(len(text)))
             self.end_headers()
             self.wfile.write(text)
