@@ -203,11 +203,11 @@ struct TableEvents {
 
     private mutating func noteUnusedCells(line: UInt64) {
         let cells = rows.cells
-        for unused in unusedColumns
-        where unused.column < cells.count && !cells[unused.column].isEmpty {
-            names.add(unused.name, line: line)
-            unusedColumns.removeAll { $0.column == unused.column }
+        func isFilled(_ unused: TableLayout.Named) -> Bool {
+            unused.column < cells.count && !cells[unused.column].isEmpty
         }
+        for unused in unusedColumns where isFilled(unused) { names.add(unused.name, line: line) }
+        unusedColumns.removeAll(where: isFilled)
     }
 
     private func holdsRow(_ cell: TableRows.Cell, _ text: TextWindow) -> Bool {

@@ -78,7 +78,7 @@ def test_endless_white_space_is_reported_and_is_not_kept_in_memory(box):
 
 
 def test_a_long_unknown_name_is_abbreviated(box):
-    result = append(box, json_lines([event("long name", **{"n" * 900_000: 1})])).expect(0, "nnn…")
+    result = append(box, json_lines([event("long name", **{"n" * 900_000: 1})])).expect(1, "nnn…")
     assert len(result.output) < 500, f"{len(result.output)} characters are printed"
 
 

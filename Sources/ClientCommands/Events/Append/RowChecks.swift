@@ -91,7 +91,7 @@ struct RowChecks {
         }
     }
 
-    /// Compares the row in `members` with the recorded event of its id.
+    /// Compares the row in `members` with the recorded event of its id. A removed one has nothing to lose.
     private func requireSameScript(line: UInt64) throws {
         let id = String(decoding: members.uniqueID, as: UTF8.self)
         let request = IdempotentRequest.post("/api/v1/audit_events_fmp/read", [("unique_id", id)])
@@ -105,13 +105,12 @@ struct RowChecks {
                     "is recorded with other content, and without the permission audit_events_fmp/read "
                         + "this token cannot see for which script")
             }
-            // An event that was removed has nothing to lose.
             guard refused.isNotFound else { throw refused.failure }
             return
         }
         let data = response.member("data", response.document.root) ?? response.document.root
         let script = [response.text("script_name", data), response.text("file_name", data)]
-        guard script != members.script else { return }
+        guard response.member("script_name", data) != nil, script != members.script else { return }
         throw refusal(
             line, "is recorded for the script \(script[0].abbreviated) in \(script[1].abbreviated)")
     }
