@@ -52,7 +52,7 @@ package enum ApplicationCommand {
     private static let name: Flag = .value("name", "NAME", "display name")
     private static let timeZone: Flag = .value(
         "time-zone", "ZONE",
-        "zone of times that have no offset, such as Europe/Vienna (initially UTC)")
+        "zone of times that have no offset, such as Europe/Vienna (initially the store's)")
     private static let dateOrder: Flag = .value(
         "date-order", "ORDER",
         "order of numeric dates: mdy, dmy or ymd (initially detected for each post)")

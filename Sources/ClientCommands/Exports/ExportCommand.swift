@@ -2,6 +2,9 @@ package import CommandLine
 import ExportFormat
 import Linux
 import Monitoring
+import Queries
+import Records
+import Times
 
 /// `daybook export`: events in files for spreadsheets and other programs.
 package enum ExportCommand {
@@ -138,8 +141,17 @@ package enum ExportCommand {
     }
 
     private static func selectsRunning(_ query: ReplayQuery) -> Bool {
-        query.conditions.contains { $0.name == "running" || $0 == ("outcome", "running") }
-            || query.text.lowercased().split { " ()".contains($0) }.contains("outcome:running")
+        func asksForRunning(_ expression: QueryExpression, isNegated: Bool) -> Bool {
+            switch expression {
+            case .term(let term): isNegated ? term == .finished : term == .outcome(.running)
+            case .not(let operand): asksForRunning(operand, isNegated: !isNegated)
+            case .all(let operands), .any(let operands):
+                operands.contains { asksForRunning($0, isNegated: isNegated) }
+            }
+        }
+        let typed = try? TypedQuery(query.text, now: .now, times: TimeReading())
+        return query.conditions.contains { $0.name == "running" || $0 == ("outcome", "running") }
+            || asksForRunning(typed?.query.expression ?? .all([]), isNegated: false)
     }
 
     /// The names in `--columns`.

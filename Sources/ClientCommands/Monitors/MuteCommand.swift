@@ -21,7 +21,8 @@ enum MuteCommand {
             .value("host", "NAME", "only the messages about this host"),
             .value("script", "NAME", "only the messages about this script"),
             .value("cron", "EXPRESSION", "begin again at these times, such as '0 2 * * 0'"),
-            .value("time-zone", "ZONE", "zone of --cron (default: the monitor's, or this machine's)"),
+            .value(
+                "time-zone", "ZONE", "zone of --cron (default: the monitor's, or this machine's)"),
             .json,
         ],
         examples: [

@@ -107,7 +107,7 @@ package enum SinkCommand {
     static func append(
         selectionOf arguments: Arguments, _ object: inout JSONObjectWriter, to body: inout [UInt8]
     ) throws(UsageError) {
-        object.member("filters", try arguments.filters(), to: &body)
+        object.member("filters", try arguments.filters(areStored: true), to: &body)
         if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
         if let query = try query(arguments) { object.member("q", query, to: &body) }
         if let from = try arguments.start() { object.member("from", from, to: &body) }

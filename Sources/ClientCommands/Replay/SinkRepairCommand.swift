@@ -76,7 +76,7 @@ package enum SinkRepairCommand {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         if let address = arguments.value("address") { object.member("address", address, to: &body) }
-        let filters: [String] = try arguments.filters()
+        let filters: [String] = try arguments.filters(areStored: true)
         if try isChanged("filter", isGiven: !filters.isEmpty, arguments) {
             object.member("filters", filters, to: &body)
         }

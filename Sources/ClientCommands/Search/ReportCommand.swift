@@ -164,9 +164,10 @@ package enum ReportCommand {
         if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
         let query: String = try arguments.query() ?? ""
         if !query.isEmpty { object.member("q", query, to: &body) }
-        let zone = arguments.value("time-zone") ?? ZoneDatabase.machineZone
-        object.member("time_zone", zone, to: &body)
-        object.member("filters_in_time_zone", true, to: &body)
+        if kind.every != nil || arguments.value("time-zone") != nil {
+            object.member("time_zone", try arguments.zoneName(), to: &body)
+            object.member("filters_in_time_zone", true, to: &body)
+        }
         if arguments.isSet("skip-damaged") { object.member("skip_damaged", true, to: &body) }
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
         if arguments.isSet("no-percentiles") { object.member("percentiles", false, to: &body) }

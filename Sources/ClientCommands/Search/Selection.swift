@@ -53,7 +53,13 @@ struct GivenFilter {
     let filter: String
 
     /// Whether it means another moment at each run.
-    var isRelative: Bool { RelativeTime(String(filter.drop { $0 != ":" }.dropFirst())) != nil }
+    var isRelative: Bool {
+        guard let (condition, value) = EventCondition.named(in: filter) else { return false }
+        switch condition.meaning {
+        case .since, .until: return RelativeTime(value ?? "") != nil
+        default: return false
+        }
+    }
 
     /// The flag's value, with a relative time as the moment that `resolved` has.
     func value(in resolved: String) -> String {
@@ -70,8 +76,9 @@ extension Arguments {
             }
     }
 
-    /// The filters to send, with their times as moments.
-    func filters() throws(UsageError) -> [String] {
+    /// The filters to send, with their times as moments. If they are stored, a relative time stays
+    /// as it is, and the gateway refuses it.
+    func filters(areStored: Bool = false) throws(UsageError) -> [String] {
         for flag in ["since", "before"] where value(flag)?.allSatisfy(\.isWhitespace) == true {
             throw UsageError("--\(flag) is empty: give a time, such as 2026-03-01 or yesterday")
         }
@@ -82,7 +89,8 @@ extension Arguments {
         }
         let times = TypedTimes(self)
         return try givenFilters.map { given throws(UsageError) in
-            try times.filter(given.filter, in: given.flag)
+            areStored && given.isRelative
+                ? given.filter : try times.filter(given.filter, in: given.flag)
         }
     }
 

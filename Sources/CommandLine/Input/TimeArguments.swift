@@ -35,6 +35,15 @@ extension Arguments {
         return try TypedTimes(self).beginning(of: text, in: name, looksAhead: looksAhead)
     }
 
+    /// The name of the zone in which times are read, for a gateway that computes days or due times.
+    package func zoneName() throws(UsageError) -> String {
+        guard let name = value("time-zone") ?? ZoneDatabase.machineZone else {
+            throw UsageError(
+                "this machine's time zone has no name in the tz database: add --time-zone")
+        }
+        return name
+    }
+
     /// The value of `--query`, with its local times as moments. Relative ones count from `--query-time`.
     package func query(isStored: Bool = false) throws(UsageError) -> String? {
         guard let text = value("query") else { return nil }

@@ -46,7 +46,8 @@ package struct TypedTimes {
     package func end(of text: String, in flag: String) throws(UsageError) -> String {
         guard let period = try localPeriod(text, in: flag) else { return text }
         if period.contains(now) { return "now" }
-        return report(period.lowerBound > now ? period.lowerBound : period.upperBound, for: text, in: flag)
+        return report(
+            period.lowerBound > now ? period.lowerBound : period.upperBound, for: text, in: flag)
     }
 
     /// A filter with its time as a moment, or its duration in seconds.

@@ -3,7 +3,8 @@ package import Times
 
 /// A time in a query that has no offset, and so depends on the reader's zone.
 package struct LocalTime: Equatable, Sendable {
-    private static let latest: Timestamp = CivilTime.writable.upperBound.advanced(byMicroseconds: -1)
+    private static let latest: Timestamp = CivilTime.writable.upperBound.advanced(
+        byMicroseconds: -1)
 
     /// The value as it was typed.
     package let text: String
@@ -13,7 +14,8 @@ package struct LocalTime: Equatable, Sendable {
     /// An instant or a whole day, in microseconds.
     private let period: ClosedRange<Int64>
 
-    init(_ value: QueryScanner.Value, _ comparison: QueryComparison?, _ period: ClosedRange<Int64>) {
+    init(_ value: QueryScanner.Value, _ comparison: QueryComparison?, _ period: ClosedRange<Int64>)
+    {
         (text, place) = (value.text, value.start..<value.end)
         (self.comparison, self.period) = (comparison, period)
     }

@@ -18,6 +18,12 @@ package struct TimeZones: Sendable {
 
     package subscript(name: String) -> ZoneRules? { rules[name] }
 
+    /// A name of the zone with these rules, if possible one such as Europe/Vienna.
+    package func name(of zone: ZoneRules) -> String? {
+        let names = rules.filter { $0.value == zone }.keys.sorted()
+        return names.first { $0.contains("/") } ?? names.first
+    }
+
     /// The name that somebody may have meant: of the same letters, of the same place, or one that
     /// differs little; nil when none is close.
     package func nearest(to text: String) -> String? {

@@ -47,11 +47,11 @@ extension GatewayServer {
         if limit == GatewayLimits.bulkBodyBytes {
             var refusal = core.refusalBeforeBody(
                 head, in: bytes.span, from: connection.source, at: moment(now))
-            // A chunked or compressed body may grow to the limit. One above it is not read.
-            let length = head.contentLength ?? 0
-            let isOpenEnded =
-                head.isChunked || (try? ContentCoding.isGzip(head, bytes.span)) == true
-            let byteCount = length > limit ? 0 : isOpenEnded ? limit : length
+            // A chunked body may grow to the limit, and gzip expands 1,032 times at most. A body
+            // above the limit is not read.
+            let length = head.isChunked ? limit : head.contentLength ?? 0
+            let growth = (try? ContentCoding.isGzip(head, bytes.span)) == true ? 1_032 : 1
+            let byteCount = length > limit ? 0 : min(length * growth, limit)
             if refusal == nil, !reserveBulk(byteCount, for: connection, now: now) {
                 refusal = Refusal(
                     .notReady, "Too many bulk requests are being read. Send it again.",

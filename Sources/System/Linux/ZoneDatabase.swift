@@ -16,7 +16,7 @@ package enum ZoneDatabase {
     /// This machine's zone as the C library finds it: a file or a rule in `TZ`, else /etc/localtime, else UTC.
     package static var machineRules: ZoneRules {
         let name = String((Environment.value("TZ") ?? "/etc/localtime").trimmingPrefix(":"))
-        let path = name.hasPrefix("/") ? name : "\(standardPath)/\(name)"
+        let path = name.hasPrefix("/") ? name : "\(machinePath)/\(name)"
         guard let file = try? SmallFile.read(path, limit: ZoneFile.byteLimit) else {
             let rule = Array(name.utf8)
             return (try? ZoneFile.rules(ofRule: rule.span)) ?? .utc
@@ -24,16 +24,16 @@ package enum ZoneDatabase {
         return (try? ZoneFile.rules(file.span)) ?? .utc
     }
 
-    /// The name of the zone that `TZ` gives, or else /etc/localtime; UTC if it has no known name.
-    package static var machineZone: String {
-        var path = String((Environment.value("TZ") ?? "/etc/localtime").drop { $0 == ":" })
+    /// The name of `machineRules`; nil if the tz database has no such zone. A copy of a zone's file, as
+    /// containers mount it, is recognized by its content.
+    package static var machineZone: String? {
+        let rules = machineRules
+        if rules == .utc { return "UTC" }
+        guard let zones = try? read(machinePath).zones else { return nil }
+        var path = String((Environment.value("TZ") ?? "/etc/localtime").trimmingPrefix(":"))
         if path.hasPrefix("/") { path = (try? Paths.resolved(path)) ?? "" }
-        let parts = path.split(separator: "/")
-        let name = parts[(parts.lastIndex(of: "zoneinfo").map { $0 + 1 } ?? 0)...]
-            .joined(separator: "/")
-        guard !name.hasSuffix("UTC"), (try? read(standardPath))?.zones.contains(name) == true
-        else { return "UTC" }
-        return name
+        let name = String(path.split(separator: "/zoneinfo/").last ?? "")
+        return zones[name] == rules ? name : zones.name(of: rules)
     }
 
     /// The zones of the database at `path`, and the files that say they are one and are damaged.

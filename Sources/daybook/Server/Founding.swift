@@ -19,7 +19,7 @@ enum Founding {
             permissions: ["*"], secretDigest: SHA256().hash(secret), createdAt: now)
         let genesis = Genesis(
             clusterID: .random(), members: members.sorted { $0.id < $1.id },
-            administrator: administrator, timeZone: ZoneDatabase.machineZone)
+            administrator: administrator, timeZone: ZoneDatabase.machineZone ?? "UTC")
         let text = TokenText(kind: .administrator, id: id, secret: secret).text
         return (genesis.entry(createdAt: now), text)
     }

@@ -1,5 +1,6 @@
 """Commands read a time in the machine's zone, with every token, and whoever reads one says which moment it is."""
 
+import shutil
 from datetime import datetime, timedelta
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
@@ -96,3 +97,17 @@ class TestApplicationInAnotherZone:
         for body in ({"filters": ["since:2026-01-01"]}, {"as_of": "2026-01-01"}):
             assert read("POST", "/api/v1/audit_events_fmp/index", body) == tokyo
         assert read("POST", "/v1/subscriptions/copy/reset", {"from": "2026-01-01", "dry_run": True}) == tokyo
+
+    def test_a_stored_filter_takes_no_relative_time(self, cluster):
+        cluster.run("subscription", "create", "recent", "--filter", "since:7d", code=1)
+
+    def test_days_need_a_zone_with_a_name(self, cluster):
+        assert "add --time-zone" in cluster.run("report", "days", environment={"TZ": "ABC-3:17"}, code=2).stderr
+
+
+def test_a_copy_of_a_zones_file_is_that_zone(start_cluster, scratch):
+    zone = {"TZ": str(shutil.copy("/usr/share/zoneinfo/Europe/Vienna", scratch / "localtime"))}
+    server = start_cluster(serve=True, environment=zone)
+    assert {row["time_zone"] for row in server.run("application", "list", "--json").rows} == {"Europe/Vienna"}
+    monitor = server.run("monitor", "create", "a", "--cron", "@daily", "--json", environment=zone).json
+    assert monitor["time_zone"] == "Europe/Vienna"

@@ -158,7 +158,7 @@ def test_a_refusal_names_its_cause():
         (["0 0 31 4 *"], 2, "never due"),
         (["0 0 0 * * *"], 2, "seconds"),
         (["@daily", "--time-zone", "vienna"], 2, "Europe/Vienna"),
-        (["@daily", "--after", "2027-01-01T00:00:00"], 2, "offset"),
+        (["@daily", "--after", "soon"], 2, "--after needs a time"),
         (["@daily", "--count", "0"], 2, "--count"),
         (["* 2 * 3 0L", "--time-zone", "Europe/Vienna"], 1, "no due time"),
         (["@yearly", "--after", "9999-06-01T00:00:00Z"], 1, "no due time"),

@@ -112,7 +112,7 @@ def count(server, **parameters):
 
 def report(server, *words):
     done = server.run("report", *words)
-    assert done.stderr == ""
+    assert all(" is read as " in line for line in done.stderr.splitlines())
     return [line.split() for line in done.stdout.splitlines()]
 
 

@@ -112,6 +112,8 @@ class TestRevisions:
         assert exported("--filter", "running") == ["b1", "b2"]
         # The error in its notes has failed b.
         assert exported("--filter", "outcome:running") == exported("-q", "outcome:running") == []
+        assert exported("-q", "outcome:(ok OR running)") == exported("-q", "outcome:ok", "--revisions", "history")
+        assert exported("-q", "NOT outcome:running") == exported("-q", "NOT outcome:running", "--revisions", "all")
         assert exported("--filter", "running", "--revisions", "all") == ["a1", "b1", "c1", "b2"]
 
     def test_compacted_revisions_are_counted_or_have_rows(self, server, period_end):

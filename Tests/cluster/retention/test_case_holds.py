@@ -122,7 +122,7 @@ def test_lists_of_ids_show_no_case_and_wrong_holds_are_refused(cluster):
     for flags, message in (
         (PAYROLL, "covers other events"),
         (("--application", "nobody"), "no such application"),
-        (("--recorded-since", "03/01/2026"), "a time such as"),
+        (("--recorded-since", "soon"), "a time such as"),
         (("--recorded-since", "2026-03-01", "--recorded-until", "2026-03-01"), "after recorded_since"),
     ):
         error = add(cluster, *flags, code=1).stderr

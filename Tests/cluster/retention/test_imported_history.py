@@ -4,6 +4,7 @@ import pytest
 from support.expiry import event_ids, expiring, record
 from support.screen import compact_at_terminal
 
+NEW_YORK = {"TZ": "America/New_York"}
 MARCH = ("--since", "2020-03", "--before", "2020-04-01")
 # In the order of the log. The clocks of New York change within this March.
 STARTS = [
@@ -34,7 +35,7 @@ class TestImportedMonth:
         # The summary of the next segment rules the month out.
         cluster.seal()
         record(cluster, STARTS[-1][0], *OTHERS, start_time=STARTS[-1][1])
-        done = cluster.run("hold", "add", "--case", "tax", "--reason", "audit", "--application", "planox2", *MARCH)
+        done = cluster.run("hold", "add", "--case", "tax", "--reason", "audit", "--application", "planox2", *MARCH, environment=NEW_YORK)
         assert "at or after 2020-03-01T05:00:00.000000Z and before 2020-04-01T04:00:00.000000Z" in done.stdout
         assert "covers 4 stored events" in done.stdout and "each matching revision" in done.stderr
         set_zone(cluster, "Asia/Tokyo")

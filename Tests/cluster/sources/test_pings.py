@@ -85,7 +85,7 @@ class TestRequests:
             "The slug": ("Backup", "a.b", "a%20b", "a" * 256, "/start"),
             "The URL": ("", "a/256", "a/-1", "a/+1", "a/finish", "a/start/fail", "a//"),
             "slash: /start": ("a?host=web1/fail", "a?rid=1/start", "a?create=1/fail", "a?other=/1"),
-            "/ping/KEY/SLUG/fail": ("a?status=fail", "a?fail", "a/start?rid=1&exit=1"),
+            "/ping/KEY/SLUG/fail": ("a?status=fail", "a?fail", "a/start?rid=1&exit=1", "a?exit_status=1", "a?RC=1"),
             "`host`": ("a?host=a%2Fb", "a?host=a%0Ab", "a?host=" + "h" * 256),
             "`rid`": ("a?rid=a%2Fb", "a?rid=" + "r" * 256),
             "malformed": ("a?host=%ff", "a?rid=1&rid=2"),

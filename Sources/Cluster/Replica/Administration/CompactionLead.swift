@@ -31,7 +31,7 @@ struct CompactionLead {
 
     /// How far the members are, as they said last.
     private(set) var reports: [NodeID: CompactionReport] = [:]
-    /// The newest entry that this leader proposed for a compaction.
+    /// The newest entry that this leader proposed for a compaction, or that one waits for.
     private var proposed = LogIndex.zero
     /// When this leader began to wait for the open compaction.
     private var waiting: (compaction: LogIndex, since: Instant)?
@@ -48,6 +48,9 @@ struct CompactionLead {
     var dropped: DroppedEvents?
 
     mutating func note(_ report: CompactionReport?, of member: NodeID) { reports[member] = report }
+
+    /// Proposes nothing until the entry is applied, because it changes what a step must spare.
+    mutating func wait(for entry: LogIndex) { proposed = max(proposed, entry) }
 
     /// Whether only a new entry can give it work. A schedule follows the wall clock, which may jump.
     func isIdle(_ log: ReplicatedLog) -> Bool {

@@ -152,7 +152,7 @@ extension RunCommand {
     fileprivate var isScheduled: Bool { request.high == RunHistory.requestPrefix }
 
     fileprivate func counts(for scheduled: CompactionOrder) -> Bool {
-        order.policy == scheduled.policy
+        order.policy == scheduled.policy && order.hasPeriod == scheduled.hasPeriod
             && (isScheduled || order.keptMicroseconds == scheduled.keptMicroseconds)
     }
 }

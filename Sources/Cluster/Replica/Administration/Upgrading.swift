@@ -36,6 +36,7 @@ extension Administration {
         ControlPayload.upgrade(applyRules: LogRules.newest.rawValue).append(to: &body)
         let index = log.propose(.upgrade, records: 1, body: body, &turn)
         rulesEntry = index
+        compactions.wait(for: index)
         stage = .proposed(index, answer: nil)
         return nil
     }

@@ -138,7 +138,7 @@ function confirmation(plan, texts) {
       const reason = String(given.get("reason"));
       if (String(given.get("count")).replace(/[\s,]/g, "") !== String(count)) throw new Error(`That is not ${count}. Nothing was erased.`);
       const words = reason.toLowerCase().split(/[^\p{L}\p{M}\p{N}]+/u);
-      const quoted = texts.find((text) => (text.length > 2 ? reason.toLowerCase() : words).includes(text.toLowerCase()));
+      const quoted = texts.find((text) => (new TextEncoder().encode(text).length > 2 ? reason.toLowerCase() : words).includes(text.toLowerCase()));
       if (quoted) throw new Error(`The reason contains "${quoted}", which would be kept forever. Nothing was erased: give a reason without it, such as a ticket number.`);
       const result = await eraseEvents(plan, reason, report);
       if (!result.failure) await eraseRecords(plan, reason, result);

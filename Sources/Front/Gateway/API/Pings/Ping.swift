@@ -58,8 +58,10 @@ struct Ping: Sendable {
     private static func mayReportFailure(_ parameter: (name: String, value: String)) -> Bool {
         let name = Array(parameter.name.utf8)
         guard name.first != UInt8(ascii: "_") else { return false }
-        return OutcomeDecision.isDecided(byName: name.span)
-            || ["exit", "code", "rc"].contains(parameter.name)
+        let lowercased = parameter.name.lowercased()
+        return OutcomeDecision.isDecided(byName: name.span) || lowercased == "rc"
+            || ["exit", "code", "stat", "ret", "result", "err", "fail"].contains(
+                where: lowercased.contains)
             || OutcomeDecision.reportsFailure(status: parameter.name)
             || OutcomeDecision.reportsFailure(status: parameter.value)
     }

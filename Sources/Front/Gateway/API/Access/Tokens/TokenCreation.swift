@@ -30,7 +30,8 @@ enum TokenCreation {
             try validatePingKey(name, permissions, reach, &request.parameters, state)
         }
         if kind == .administrator, reach == .own {
-            let detail = "an administrator's token reaches all applications; make one of the kind app"
+            let detail =
+                "an administrator's token reaches all applications; make one of the kind app"
             request.parameters.fault(.reach, .notAllowed, detail)
         }
         request.parameters.readViews()
