@@ -2,9 +2,9 @@ import Bytes
 import Records
 import Sampling
 import Testing
-import Times
 
 @testable import EventFiles
+@testable import Times
 
 struct ColumnGuessTests {
     private static let names: [String] = [
