@@ -212,6 +212,15 @@ def erasable(model, tree: Expression) -> list[str]:
     )
 
 
+def preview_running(world) -> None:
+    """Every run may once have been running, so only its current revision counts."""
+    retention.compare_log(world)
+    listed = json.loads(world.command("erase", "--filter", "running", "--dry-run", "--json").stdout)
+    running = Query(conditions=(("running", True),))
+    ids = sorted(name for name, rows in world.model.events.items() if running.matches(current_of(rows)))
+    expect(sorted(listed["unique_ids"]), ids, "the dry run of an erasure lists other events", "previews")
+
+
 def has_negation(tree: Expression) -> bool:
     return isinstance(tree, Not) or (isinstance(tree, And | Or) and any(map(has_negation, tree.parts)))
 
@@ -253,6 +262,7 @@ def excludes_a_name(tree: Expression, is_negated: bool = False) -> bool:
 def erase_by_query(world) -> bool:
     """Previews a query, and erases by one that is narrowed to ten events at most."""
     model = world.model
+    preview_running(world)
     trees: list[Expression] = [drawn_queries.draw_tree(world) for _ in range(8)]
     trees = [tree for tree in trees if not excludes_a_name(tree)] or [Field("host_name", ("fms01",))]
     newest: dict[str, list] = {name: [current_of(revisions)] for name, revisions in model.events.items()}

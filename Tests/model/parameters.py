@@ -147,7 +147,8 @@ PARAMETERS = {
         "fields": Parameter(field_list),
         "keep_alive": FLAG,
         "removals": FLAG,
-        "purpose": one_of("erasure"),
+        # `erasure.preview_running` checks the second.
+        "purpose": one_of("erasure")._replace(choices=("erasure", "erasure-current")),
         "format": one_of("ndjson", "cloudevents"),
     },
     "/v1/export": REPLAY

@@ -16,7 +16,7 @@ READ_ONLY = (
     *("id", "reach", "created_at", "changed_at", "open_incidents", "next_due", "time_zone_in_effect"),
     "watches",
 )
-# The server has no secrets and no mail server, so messages to these go nowhere.
+# The server may not reach the target's address and has no mail server, so messages to these go nowhere.
 TARGETS = ["slack:ops", "ops@example.com"]
 DISMISS_RETIRED = ("scripts", "dismiss", "Retired", "--application", "planox2")
 # The words, the exit code and the cause.
@@ -106,6 +106,7 @@ def before(server):
 class TestMonitors:
     def test_create_prints_the_next_due_times_which_the_route_has_too(self, server):
         contains(run(server, "monitor", "list"), "no monitors")
+        server.call("POST", "/v1/targets", {"name": "ops", "kind": "slack", "secret": f"{server.url}/ops"})
         notify = ("--notify", TARGETS[0], "--notify", TARGETS[1], "--from", "Daybook <daybook@example.com>")
         output = run(server, "monitor", "create", "nightly", "--query", "script:Nightly", *NIGHTLY, *notify)
         contains(output, "created monitor nightly", "04:30:00+0", "(Europe/Vienna)", "1 h 30 min")
@@ -285,6 +286,8 @@ class TestMonitors:
 @pytest.mark.cluster(serve=True)
 def test_an_update_of_targets_names_those_that_it_replaces(cluster):
     cluster.run("monitor", "create", "moved", "--query", "script:Moved")
+    for name in ("pager", "phone"):
+        cluster.call("POST", "/v1/targets", {"name": name, "kind": "ntfy", "secret": f"{cluster.url}/{name}"})
     update = ("monitor", "update", "moved")
-    assert "no longer" not in cluster.run(*update, "--notify", "ntfy:phnoe").stderr
-    contains(cluster.run(*update, "--notify", "ntfy:phone").stderr, "no longer notifies ntfy:phnoe:")
+    assert "no longer" not in cluster.run(*update, "--notify", "ntfy:pager").stderr
+    contains(cluster.run(*update, "--notify", "ntfy:phone").stderr, "no longer notifies ntfy:pager:")

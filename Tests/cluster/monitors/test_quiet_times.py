@@ -25,11 +25,12 @@ def stamp(seconds):
 
 
 class Watch:
-    """A monitor of the runs in the file of its name."""
+    """A monitor of the runs in the file of its name, which tells the target of that name if there is one."""
 
     def __init__(self, server, name, **members):
         self.server, self.name, self.path, self.to = server, name, f"/v1/monitors/{name}", GATEWAY
-        definition = {"name": name, "query": f"file_name:{name}", "per": "host", "targets": [f"json:{name}"]}
+        targets = [f"json:{name}"] * (name in server.call("GET", "/v1/targets")["targets"])
+        definition = {"name": name, "query": f"file_name:{name}", "per": "host", "targets": targets}
         server.call("POST", "/v1/monitors", definition | members)
 
     def call(self, method, target, body=None):

@@ -72,7 +72,7 @@ def test_no_compaction_takes_an_event_edited_with_the_manifest(cluster, sequence
 def test_a_node_refuses_outputs_that_its_tree_contradicts(cluster, sequences):
     cluster.kill(3)
     cluster.leader()
-    cluster.run("erase", "invoice-30", "--reason", "test", "--wait")
+    cluster.run("erase", "invoice-30", "--reason", "test", "--wait", code=3)
     altered.forge(cluster, (1, 2), sequences[5], altered.pay_more)
     cluster.start(3)
     until_said(cluster, 3, "contradict the tree: keeps its own")

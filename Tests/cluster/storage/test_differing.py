@@ -79,7 +79,8 @@ def old(cluster, log):
     """An event in a compacted segment."""
     log.post(range(6))
     target = new_event(cluster, "old")
-    remove_some(cluster)
+    # The earlier repair has left a set-aside store.
+    remove_some(cluster, erasure_code=3)
     return target
 
 

@@ -76,6 +76,6 @@ def verify_with_go(
     return int(done.stdout.split()[-1])
 
 
-def remove_some(cluster: Cluster) -> None:
-    cluster.run("erase", "id-7", "--reason", "request 12", "--wait")
+def remove_some(cluster: Cluster, erasure_code: int = 0) -> None:
+    cluster.run("erase", "id-7", "--reason", "request 12", "--wait", code=erasure_code)
     cluster.run("compact", "--wait")
