@@ -265,7 +265,7 @@ class Model:
         entry = Entry(receipt["sequence"], times.parse(receipt["recorded_at"]), row, content, owner)
         row["start_time_utc"] = times.to_text(entry.start)
         if entry.duration is not None:
-            row["stop_time_utc"] = times.to_text(entry.start + entry.duration)
+            row["stop_time_utc"] = times.to_text(times.parse(entry.content["stop_time"]))
             row["duration_seconds"] = entry.duration / times.SECOND
         entry.is_foreign = application != owner
         if revisions and not is_deliberate:
