@@ -61,7 +61,7 @@ CASES = {
     ),
     "search progress that overflows": ("search", {"data": {"searched": {"events": 2**63 - 1, "of": 1}}}, 0),
     "erased events that overflow": (
-        "erase --search a --at-most 2 --reason r",
+        "erase --filter host_name:a --at-most 2 --reason r",
         [ROW | {"results": [{"outcome": "erased", "events": LARGEST}] * 2}, ROW | {"unique_id": "other"}],
         0,
     ),
