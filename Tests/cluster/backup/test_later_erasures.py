@@ -39,7 +39,7 @@ def older(box):
         path = back_up(box)
         assert record(box, "lovelace-2") == 200
         box.run("hold", "remove", "lovelace-1").expect(0)
-        box.run("erase", "--search", "lovelace", "--at-most", "9", "--reason", "asked", "--wait").expect(0)
+        box.run("erase", "--search", "lovelace*", "--at-most", "9", "--reason", "asked", "--wait").expect(0)
         back_up(box)
         (box.root / "erasures").write_text(str([row.get("action") for row in rows(box)].count(ERASE)))
     return path

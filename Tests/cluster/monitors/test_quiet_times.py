@@ -29,8 +29,10 @@ class Watch:
 
     def __init__(self, server, name, **members):
         self.server, self.name, self.path, self.to = server, name, f"/v1/monitors/{name}", GATEWAY
-        targets = [f"json:{name}"] * (name in server.call("GET", "/v1/targets")["targets"])
-        definition = {"name": name, "query": f"file_name:{name}", "per": "host", "targets": targets}
+        definition = {"name": name, "query": f"file_name:{name}", "per": "host", "targets": [f"json:{name}"]}
+        if name not in server.call("GET", "/v1/targets")["targets"]:
+            # There is no mail server, so these messages only wait.
+            definition |= {"targets": [f"{name}@example.com"], "from": "daybook@example.com"}
         server.call("POST", "/v1/monitors", definition | members)
 
     def call(self, method, target, body=None):
