@@ -188,7 +188,7 @@ def test_the_commands_for_clients(terminal, server):
     )
     terminal.run(guide("@events.ndjson", "clients"), '"duplicate":false')
     terminal.run(guide("gzip -c", "docs/reference/http-api.md"), '"duplicate":true')
-    rows = terminal.run(replaced(guide("from=0&strict", "clients"), {"&follow=true": ""}))
+    rows = terminal.run(replaced(guide("from=0&follow", "clients"), {"&follow=true": ""}))
     assert "csv-1" in rows and "csv-2" in rows
     terminal.variables |= {"LOG": server.ask("GET", "/health/live").header("daybook-log"), "CURSOR": "0"}
     terminal.run(guide("$CURSOR", "clients"), "csv-1")

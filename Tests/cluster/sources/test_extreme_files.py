@@ -90,8 +90,8 @@ def test_the_lines_of_an_oversized_cell_are_not_recorded(box):
 
 def test_30_000_unknown_columns_take_a_few_lines(box):
     names = "".join(f"c{number}," for number in range(30_000))
-    result = append(box, names + HEADER + "," * 30_000 + ROW.format("wide", "")).expect(0, "1 recorded")
-    assert len(result.expect(0, "more than 20 unknown").output) < 2_000, result
+    result = append(box, names + HEADER + "x," * 30_000 + ROW.format("wide", ""))
+    assert len(result.expect(1, "no field takes").output) < 2_000, result
     result = append(box, names + "script_name,host_name\n").expect(1, "and 29982 more")
     assert len(result.output) < 2_000, result
 
