@@ -53,7 +53,8 @@ struct ValueHabit {
 
     /// nil if no value of the field is next.
     mutating func read(_ relation: Relation) -> String? {
-        if relation.kind == .null || scanner.take(keyword: "*") {
+        // A star before a quote begins a pattern, as in `notes:*"a b"`.
+        if relation.kind == .null || scanner.peek(1) != "\"" && scanner.take(keyword: "*") {
             isNegated = relation.kind == .null
             return Self.presence(of: field)
         }

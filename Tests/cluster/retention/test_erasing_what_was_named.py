@@ -56,6 +56,11 @@ class TestSelections:
                 rows = server.replay(f"purpose=erasure&{name}={text}")
                 assert [row["unique_id"] for row in rows] == expected
 
+    def test_a_phrase_in_the_notes_is_counted_inside_words_too(self, server):
+        found = preview(server, "--query", 'notes:"mail to jo"')
+        assert (found["unique_ids"], found["inside_words"]) == ([], 2)
+        assert preview(server, "--query", 'notes:*"ail to jo"* OR id:none')["unique_ids"] == ["joann", "jo.ann"]
+
     def test_a_negated_text_spares_wherever_it_is(self, server):
         assert preview(server, "--query", f"mail -{ANN}")["unique_ids"] == ["bob"]
 
