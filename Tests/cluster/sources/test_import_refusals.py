@@ -117,6 +117,16 @@ def test_the_id_of_another_script_is_refused(server, append, names):
     assert len(stored(server)) == 2 * MANY
 
 
+def test_a_second_table_of_the_same_script_cannot_take_the_ids_of_the_first(server, append):
+    append(table([f"1,Backup,h,f,{TIME}"]))
+    log = table(["1,Backup,h,f,2025-11-25T08:00:00Z"])
+    said = refused(server, append, log)
+    assert f"is recorded for a run that started at {TIME}" in said
+    append(table([f"1,Backup,h,f,{TIME},{TIME}"], ",stop_time"))
+    append(log, *advice(said, "To replace"))
+    assert [(row["revision"], row["start_time"]) for row in stored(server)] == [(3, "2025-11-25T08:00:00Z")]
+
+
 def test_one_file_cannot_give_an_id_to_two_runs(server, append):
     assert "another script or file in line 2" in refused(
         server, append, table([f"1,A,h,f,{TIME}", f"1,B,h,f,{TIME}"])

@@ -52,14 +52,16 @@ struct RowChecks {
         }
     }
 
+    /// A post may correct its start, but in a log another start is another run.
+    private var hasOneRowPerRun: Bool { (isTable || options.columns != nil) && !members.isExported }
+
     private func compare(_ row: FirstRow, with first: FirstRow) throws(CommandFailure) {
         // The rows of an export are known to be revisions.
         guard !members.isExported else { return }
         if row.script != first.script {
             throw refusal(row.line, "belongs to another script or file in line \(first.line)")
         }
-        // A post may correct its start, but a log has one row for each run.
-        if row.start != first.start, isTable || options.columns != nil {
+        if row.start != first.start, hasOneRowPerRun {
             throw refusal(row.line, "has another start_time in line \(first.line)")
         }
     }
@@ -87,12 +89,12 @@ struct RowChecks {
                 }
             })
         for index in revising.sorted() where members.read(rows[index].content) {
-            try requireSameScript(line: rows[index].line)
+            try requireSameRun(line: rows[index].line)
         }
     }
 
     /// Compares the row in `members` with the recorded event of its id. A removed one has nothing to lose.
-    private func requireSameScript(line: UInt64) throws {
+    private func requireSameRun(line: UInt64) throws {
         let id = String(decoding: members.uniqueID, as: UTF8.self)
         let request = IdempotentRequest.post("/api/v1/audit_events_fmp/read", [("unique_id", id)])
         let response: JSONAnswer
@@ -110,9 +112,15 @@ struct RowChecks {
         }
         let data = response.member("data", response.document.root) ?? response.document.root
         let script = [response.text("script_name", data), response.text("file_name", data)]
-        guard response.member("script_name", data) != nil, script != members.script else { return }
-        throw refusal(
-            line, "is recorded for the script \(script[0].abbreviated) in \(script[1].abbreviated)")
+        guard response.member("script_name", data) != nil else { return }
+        guard script == members.script else {
+            let names = "\(script[0].abbreviated) in \(script[1].abbreviated)"
+            throw refusal(line, "is recorded for the script \(names)")
+        }
+        let start = response.text("start_time", data)
+        if hasOneRowPerRun, members.times.first != Array(start.utf8) {
+            throw refusal(line, "is recorded for a run that started at \(start.abbreviated)")
+        }
     }
 
     private func refusal(_ line: UInt64, _ cause: String) -> CommandFailure {
