@@ -1,18 +1,18 @@
 import Records
-import Synchronization
 import Times
 
 /// Collects the moments that a request's local times were read as, for the header `Daybook-Times-Read`.
-final class TimesRead: Sendable {
+/// Only the request's handler writes to it, on the loop that reads it afterwards.
+final class TimesRead: @unchecked Sendable {
     /// Further moments are left out, because proxies limit the size of headers.
     private static let limit: Int = 16
 
-    private let moments: Mutex<[String]> = .init([])
+    private var moments: [String] = []
 
-    var header: String { moments.withLock { $0.joined(separator: ", ") } }
+    var header: String { moments.joined(separator: ", ") }
 
     fileprivate func add(_ moment: String) {
-        moments.withLock { if $0.count < Self.limit, !$0.contains(moment) { $0.append(moment) } }
+        if moments.count < Self.limit, !moments.contains(moment) { moments.append(moment) }
     }
 }
 
