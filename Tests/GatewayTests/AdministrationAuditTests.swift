@@ -137,8 +137,9 @@ import Testing
     @Test func `a key names a command on one route with one body`() {
         var gateway = TestGateway()
         func name(_ route: String, _ key: String, slug: String = "other") -> Identifier {
-            var request = TestRequest.post(
-                route, ["email": "\"one@example.com\"", "slug": "\"\(slug)\""])
+            let isUser = route == "users/create"
+            let member = isUser ? ["email": "\"\(slug)@example.com\""] : ["slug": "\"\(slug)\""]
+            var request = TestRequest.post(route, member)
             request.headers = [("Idempotency-Key", key)]
             guard case .command(let command) = gateway.admit(request).admission else {
                 preconditionFailure("\(route) is no command")

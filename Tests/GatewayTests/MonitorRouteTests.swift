@@ -228,7 +228,7 @@ struct MonitorRouteTests {
             let name: [UInt8] = route.path.hasParameter ? Array("a".utf8) : []
             let target = String(
                 decoding: route.path.prefix + name + route.path.suffix, as: UTF8.self)
-            var request: TestRequest = request(target, #""name":"a""#, as: nil)
+            var request: TestRequest = request(target, "", as: nil)
             request.method = route.methods[0].name
             let response = try TestAnswer(gateway.answer(request))
             #expect(response.code == 503 && response.text.contains("daybook upgrade finish"))

@@ -51,7 +51,8 @@ import Times
     @Test(arguments: [
         ("ann", #""ann""#), ("*ann", #"*"ann""#), (#""a b"*"#, #""a b"*"#),
         (#"*"a OR host:b"*"#, #"*"a or host:b"*"#), ("notes:ann*", #"notes:"ann"*"#),
-        ("ann -bob", #""ann" AND NOT *"bob"*"#), ("-(a -b)", #"NOT (*"a"* AND NOT "b")"#),
+        ("ann -bob", #""ann" AND NOT *"bob"*"#),
+        ("NOT (ann AND NOT bob)", #"NOT (*"ann"* AND NOT "bob")"#),
     ])
     func `a query keeps its stars in text and in frames`(query: String, understood: String) throws {
         let expression = try Self.expression(query)

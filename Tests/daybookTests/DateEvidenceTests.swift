@@ -10,7 +10,7 @@ struct DateEvidenceTests {
     private func evidence(_ dates: [String], on today: String, chosen: DateOrder? = nil) throws
         -> DateEvidence
     {
-        let now = try #require(RFC3339.timestamp("\(today)T12:00:00Z"))
+        let now = try #require(RFC3339.timestamp("\(today)T12:00:00.000000Z"))
         var evidence = DateEvidence(chosen: chosen)
         for (line, date) in dates.enumerated() {
             evidence.add([Array("\(date) 02:00".utf8)], line: UInt64(line + 1), now: now)
@@ -22,7 +22,7 @@ struct DateEvidenceTests {
     func `a nightly import of the last days is read right on every day of a year`(
         order: DateOrder, days: Int
     ) throws {
-        let first = try #require(RFC3339.timestamp("2027-01-01T00:00:00Z"))
+        let first = try #require(RFC3339.timestamp("2027-01-01T00:00:00.000000Z"))
         func date(_ number: Int) -> String {
             String(RFC3339.text(first.advanced(byMicroseconds: number * Self.day)).prefix(10))
         }

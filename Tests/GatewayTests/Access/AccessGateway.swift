@@ -41,6 +41,7 @@ struct AccessGateway {
     func asked(_ access: AccessCase, _ credential: AccessCredential, method: String) -> String {
         var copy = self
         if access.route.contains("/v1/targets") { copy.storeTargets() }
+        if access.route == "POST /v1/compactions" { copy.gateway.core.state.logRules = .v9 }
         if access.route.contains("/v1/mail") { copy.gateway.core.state.logRules = .v6 }
         if ["*/reset", "/compactions/stop", "/erasures/marks"].contains(
             where: access.route.hasSuffix)
