@@ -97,11 +97,13 @@ import Testing
         var again: [UInt8] = []
         read.appendState(to: &again)
         #expect(again == bytes)
-        var account: [UInt8] = []
-        ledger.retention.account?.append(to: &account)
-        // The section of the account is optional.
-        for count in stride(from: 0, to: bytes.count, by: 7)
-        where count != bytes.count - account.count {
+        // The last two sections are optional.
+        var optional: [UInt8] = []
+        ledger.directory.appendDefaultTimes(to: &optional)
+        var wholeCounts = [bytes.count - optional.count]
+        ledger.retention.account?.append(to: &optional)
+        wholeCounts.append(bytes.count - optional.count)
+        for count in stride(from: 0, to: bytes.count, by: 7) where !wholeCounts.contains(count) {
             var cursor = ByteCursor(0..<count)
             #expect(throws: ByteDefect.self) {
                 _ = try Ledger(
