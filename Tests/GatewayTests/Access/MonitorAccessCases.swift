@@ -43,7 +43,7 @@ enum MonitorAccessCases {
             route: "POST /v1/monitors/*/update", path: "planox2/update", body: #"{"failures":2}"#),
         AccessCase(
             route: "POST /v1/monitors/*/mute", path: "planox2/mute",
-            body: #"{"until":"2027-01-01T00:00:00Z"}"#),
+            body: #"{"until":"2030-01-01T00:00:00Z"}"#),
         AccessCase(route: "POST /v1/monitors/*/unmute", path: "planox2/unmute"),
         AccessCase(
             route: "POST /v1/monitors/*/remove-quiet-time", path: "planox2/remove-quiet-time",

@@ -260,11 +260,10 @@ class TestOneServer:
         assert 'No run on the host "K1"' in watch.run("mute", "--host", "K1", "--for", "1h").output
         assert 'of the script "knwon"' in watch.run("mute", "--script", "knwon", "--for", "1h").output
 
-    def test_a_quiet_time_of_years_is_refused(self, server):
+    def test_a_quiet_time_of_years_is_saved_with_a_warning(self, server):
         Watch(server, "years")
-        for names in ({}, {"host_name": "a"}):
-            refused = server.ask("POST", "/v1/monitors/years/mute", names | {"until": LATER})
-            assert refused.status == 400 and b"at most 400 days" in refused.body
+        saved = server.call("POST", "/v1/monitors/years/mute", {"host_name": "a", "until": LATER})
+        assert len(saved["quiet_times"]) == 1 and "over 400 days" in saved["warning"]
 
     def test_bad_input_is_refused_with_its_cause(self, server):
         watch = Watch(server, "bad")

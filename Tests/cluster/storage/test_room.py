@@ -60,7 +60,7 @@ def test_an_erasure_in_every_segment_fits_beside_posts(cluster, rng):
     for node in (1, 2, 3):
         cluster.leave_free(node, WATERMARK + 8 * SEGMENT_BYTES)
     posts = 0
-    with cluster.spawn("erase", "--search", SECRET, "--at-most", "70", "--reason", "r", "--wait") as erase:
+    with cluster.spawn("erase", "--search", SECRET, "--at-most", "70", "--reason", "r", "--wait", code=3) as erase:
 
         def post_until_erased():
             nonlocal posts

@@ -68,6 +68,7 @@ enum MuteRoutes {
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         try requireQuietTimes(state)
+        let length = QuietTimeRequest.lengthWarning(of: quiet, now: request.time.wall)
         let names = [
             quiet.scriptName.isEmpty ? "" : " of the script \"\(quiet.scriptName)\"",
             quiet.hostName.isEmpty ? "" : " on the host \"\(quiet.hostName)\"",
@@ -75,7 +76,7 @@ enum MuteRoutes {
         let warning =
             "No run\(names) was found. This was saved, but mutes nothing unless the name matches exactly, "
             + "including upper and lower case. See `daybook scripts`."
-        let plans = [nil, warning].map {
+        let plans = [length, (length.map { $0 + " " } ?? "") + warning].map {
             (warning: String?) -> RequestPlan in
             .command(
                 request.command(

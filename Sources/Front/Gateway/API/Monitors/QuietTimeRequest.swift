@@ -49,6 +49,15 @@ enum QuietTimeRequest {
         return quiet
     }
 
+    /// Warns of a single quiet time so long that its year may be mistyped. One that repeats may do so for ever.
+    static func lengthWarning(of quiet: QuietTime, now: Timestamp) -> String? {
+        let longest = MonitorRequest.longestSeconds
+        guard quiet.repetition == nil, let until = quiet.until,
+            until.microseconds - max(quiet.from ?? now, now).microseconds > longest * 1_000_000
+        else { return nil }
+        return "This was saved, but lasts over \(longest / 86_400) days. Check the year of its end."
+    }
+
     private static func time(_ name: ParameterName, _ reader: inout ParameterReader) -> Timestamp? {
         guard let text = reader.text(name) else { return nil }
         if let time = RequestedQuery.parse(text) { return time }
@@ -82,13 +91,6 @@ enum QuietTimeRequest {
                 .until, .notAllowed, "it must be in the future; now is \(RFC3339.text(now))")
         } else if let from = quiet.from, quiet.isOver(at: from) {
             reader.fault(.until, .notAllowed, "it must be after from")
-        } else if quiet.repetition == nil, let until = quiet.until,
-            until.microseconds - max(quiet.from ?? now, now).microseconds
-                > MonitorRequest.longestSeconds * 1_000_000
-        {
-            // A mistyped year would silence the monitor for good.
-            let days = MonitorRequest.longestSeconds / 86_400
-            reader.fault(.until, .notAllowed, "a mute lasts at most \(days) days")
         }
     }
 
