@@ -76,10 +76,12 @@ def encode(event: dict) -> bytes:
 
 
 def with_loose_outcome(event: dict) -> dict:
-    """At times moves the members of the last note beside the parameters, from where they must come back."""
+    """For some ids, moves the members of the last note beside the parameters, from where they must come back."""
     *notes, last = event.get("notes") or [None]
     is_kept = isinstance(last, dict) and last and last.keys() <= OUTCOME_NAMES and None not in last.values()
-    return event | {"notes": notes} | last if is_kept and Random(encode(event)).random() < 0.5 else event
+    # Daybook writes that note without spaces, so it is as the model expects only if the post has none.
+    is_compact = to_json([0, 0], event["unique_id"]) == "[0,0]"
+    return event | {"notes": notes} | last if is_kept and is_compact else event
 
 
 def post_one(world, writer, event):
