@@ -8,7 +8,7 @@ import gaps
 import horizon
 import values
 import writes
-from conditions import QUERY_TIME, Query
+from conditions import CONDITIONS, QUERY_TIME, Query
 from rows import compare_rows, select, select_with_removed
 from support import wire
 from violations import Violation, expect, expect_status
@@ -107,6 +107,8 @@ def check_replay(world, read):
     query = Query.of_replay(given)
     invalid = not query.is_valid or consistency_is_invalid(world, given)
     invalid |= "purpose" in given and given.get("resource") in ("administration", "all")
+    # Any other replay ignores an empty condition.
+    invalid |= "purpose" in given and "" in map(read.drawn.get, (*CONDITIONS, "q", "search.term"))
     denied = resource_is_denied(read) or query.is_beyond(read.reader)
     if refusals := read.refusals(invalid=invalid, denied=denied) + refusals_of_removals(world, given):
         if given.get("follow"):
