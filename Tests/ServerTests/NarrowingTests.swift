@@ -80,22 +80,19 @@ import Testing
         #expect(service.stop() == nil)
     }
 
-    @Test func `a bulk post takes no more events when its route is withdrawn`() throws {
+    @Test func `a bulk post takes no events when its route is withdrawn during the upload`() throws {
         let path = temporaryPath()
         defer { remove(path) }
         let service = try EmbeddedService(
             directory: path, secret: RandomBytes.make(count: 32))
         let client = try service.connect()
-        // Their answers are more than waits for a client, who takes none yet.
-        let count = 20_000
-        try client.send(service.bulk(String(repeating: "0\n", count: count)))
-        #expect(try client.read(answers: 1) == 1)
+        try client.send(String(service.bulk("0\n0\n").dropLast()))
         let withdrawn = try service.post(
             "/api/v1/routes/withdraw", "{\"route\":\"audit_events_fmp/create\"}")
         #expect(withdrawn.contains("200 OK"), "\(withdrawn)")
-        let all = try client.read(until: "\r\n0\r\n\r\n")
-        #expect(all.split(separator: "\"no-params-decoded\"").count < count)
-        #expect(!all.hasSuffix("\r\n0\r\n\r\n"), "the client sees that it was cut off")
+        try client.send("\n")
+        let all = try client.read(until: "}")
+        #expect(all.contains("route-not-found") && !all.contains("no-params-decoded"), "\(all)")
         #expect(service.stop() == nil)
     }
 }

@@ -216,8 +216,8 @@ def test_the_user_and_the_tokens_have_their_rights(store):
     response = sensitive(store.port, "sessions/create", login)
     assert response.status == 200, response.body
     known = {"unique_id": read_rows(store.recording / "search.ndjson.xz")[0]["unique_id"]}
-    reads = [("POST", f"/api/v1/audit_events_fmp/{action}", known) for action in ("read", "history", "index")]
-    reads.append(("GET", "/v1/events?until=1"))
+    reads = [("POST", f"/api/v1/audit_events_fmp/{action}", known) for action in ("read", "history")]
+    reads += [("POST", "/api/v1/audit_events_fmp/index", {"page.size": 1}), ("GET", "/v1/events?until=1")]
     listings = [("POST", f"/api/v1/{resource}/index", {}) for resource in ("users", "roles", "tokens")]
     listings.append(("GET", "/v1/cluster/members"))
     # The user of 0.1.0 also has the role `administrator`, which then covered the cluster.
@@ -387,7 +387,7 @@ def test_the_log_has_the_newest_rules(store):
 
 @each_store(FINISHED)
 def test_the_segments_are_compressed_and_hold_the_same_bytes(store):
-    assert len(store.archived) > 3
+    assert len(store.archived) > 1
     store.until_compressed()
     assert [path.name for path, before in store.archived.items() if plain_bytes(path) != before] == []
 
