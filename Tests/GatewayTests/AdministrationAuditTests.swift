@@ -138,7 +138,8 @@ import Testing
         var gateway = TestGateway()
         func name(_ route: String, _ key: String, slug: String = "other") -> Identifier {
             let isUser = route == "users/create"
-            let member = isUser ? ["email": "\"\(slug)@example.com\""] : ["slug": "\"\(slug)\""]
+            let member: KeyValuePairs<String, String> =
+                isUser ? ["email": "\"\(slug)@example.com\""] : ["slug": "\"\(slug)\""]
             var request = TestRequest.post(route, member)
             request.headers = [("Idempotency-Key", key)]
             guard case .command(let command) = gateway.admit(request).admission else {
