@@ -62,7 +62,7 @@ class TestAuditor:
         # Reading a subscription takes its lease from its reader.
         for operation in sorted(changing | {"GET /v1/subscriptions/{name}/events"}):
             method, target = re.sub(r"\{\w+\}", "1", operation).split()
-            response = server.ask(method, target, {"name": "any"} if method in ("POST", "PUT") else None, auditor)
+            response = server.ask(method, target, {"_": 1} if method in ("POST", "PUT") else None, auditor)
             if response.status != 403:
                 admitted[operation] = response.body[:200]
         assert admitted == {}
@@ -82,7 +82,7 @@ class TestAuditor:
 
     def test_the_role_cannot_be_changed(self, server, auditor):
         for action in ("create", "update", "delete"):
-            body = {"application": "shop", "slug": ROLE, "permissions": ["*"]}
+            body = {"application": "shop", "slug": ROLE} | ({} if action == "delete" else {"permissions": ["*"]})
             assert b"built-in role" in server.ask("POST", f"/api/v1/roles/{action}", body).body
 
     def test_the_applications_administrator_lists_auditors_and_gives_the_level(self, server, boss):

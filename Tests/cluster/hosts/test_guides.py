@@ -250,7 +250,9 @@ def test_the_commands_for_retention(terminal, server):
 
 
 def test_the_commands_for_alerts(terminal, server):
-    """The server has neither a mail server nor chat targets, so nothing is sent."""
+    """No event is posted, so nothing is sent."""
+    for kind, name in (("slack", "ops"), ("teams", "night-shift"), ("json", "pager")):
+        terminal.run(f"echo https://127.0.0.1:9/hook | daybook target create {name} --kind {kind}")
     terminal.link("sample.ndjson", Path("events.ndjson"))
     for page, words in (("alerts", "devs@example.com"), ("chat", "teams:night-shift")):
         terminal.write("rules.conf", guide(words, page))

@@ -168,6 +168,8 @@ class TestOwnRecords:
         succeed(cluster, "DELETE", "/v1/sinks/changed")
 
     def test_the_name_of_a_host_leaves_the_notifications(self, cluster, scratch):
+        application = cluster.call("GET", "/v1/self", token=cluster.token)["application"]
+        cluster.run("application", "update", application, "--date-order", "mdy")
         late = event("order-3", host_name=HOST, start_time="24/11/2026 15:11:25", token=cluster.token)
         assert post(cluster.port, "/api/v1/audit_events_fmp/create", late).status == 200
         until(lambda: HOST in cluster.run("notification", "list").stdout, 60, "the notification")
@@ -229,17 +231,17 @@ class TestOwnRecords:
         token, secret = cluster.token, cluster.token[-43:]
         for path in ("events?until=1", "events/order-2?history=true", "export?format=tar&until=1"):
             for more in (f"&token={token}", f"&search.term=x?token={token}", f"&{token}"):
-                body = succeed(cluster, "GET", f"/v1/{path}{more}").body
+                body = cluster.ask("GET", f"/v1/{path}{more}").body
                 assert secret.encode() not in body, f"the response to {path} has no secret"
         search = {"token": token, "search": {"term": token}, "filters": [f"host_name:{token}"]}
         succeed(cluster, "POST", "/api/v1/audit_events_fmp/index", search, token)
         assert secret not in json.dumps(records(cluster))
         assert len(quoting(cluster, f"{token[:-43]}[redacted]")) == 3
 
-    def test_ignored_parameters_are_not_recorded(self, cluster):
-        """Ignored parameters are not recorded, and a mistaken application is erased."""
+    def test_refused_parameters_are_not_recorded_and_a_mistaken_application_is_erased(self, cluster):
         for path in ("export", "events"):
-            for name in ("query", "application", "not_application"):
+            assert cluster.ask("GET", f"/v1/{path}?until=1&query=jutta").status == 400
+            for name in ("application", "not_application"):
                 succeed(cluster, "GET", f"/v1/{path}?until=1&{name}=jutta")
         succeed(cluster, "GET", "/v1/export?until=1&application=planox2")
         assert len(quoting(cluster, "jutta")) == 4

@@ -217,7 +217,7 @@ class TestTreeAfterExpiry:
 
     def test_an_erasure_from_before_the_bound_still_has_its_receipt(self, log):
         receipt = str(log.directory / "receipt.tar")
-        log.run("erase", "a-200", "--reason", "request 12", "--wait", "--receipt", receipt)
+        log.run("erase", "a-200", "--reason", "request 12", "--wait", "--receipt", receipt, code=3)
         verdict = log.offline("verify", receipt, "--key", log.get("vkey").strip(), "--strict").stdout
         assert "request 12" in verdict, verdict
 

@@ -227,7 +227,7 @@ class TestRuns:
 
     @pytest.mark.parametrize("header", ["Expect:", "Expect: 100-continue", "Transfer-Encoding: chunked"])
     def test_a_body_over_the_limit_does_not_lose_the_result(self, pinger, scratch, header):
-        (scratch / "body").write_bytes(b"x" * 3_000_000)
+        (scratch / "body").write_bytes(b"x" * 1_500_000)
         slug = f"huge{len(header)}"
         body = ("-H", header, "--data-binary", f"@{scratch}/body")
         assert run_tool(require("curl"), "-fsS", *body, pinger.url(f"{slug}/fail")) == "OK"

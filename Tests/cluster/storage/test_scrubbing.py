@@ -168,7 +168,8 @@ class TestScrubber:
     def test_each_repair_has_one_event_and_one_notification_also_after_restarts(self, cluster, sequences):
         cluster.stop_all()
         cluster.start_all()
-        cluster.run("erase", "invoice-3", "--reason", "test", "--wait")
+        # The stores that the repairs set aside keep the event.
+        cluster.run("erase", "invoice-3", "--reason", "test", "--wait", code=3)
         told = [row["sequence"] for row in altered.notifications(cluster, "files-repaired")]
         recorded = [row["differences"][0]["sequence"] for row in altered.records(cluster, "nodes/repair")]
         assert sorted(told) == sorted(recorded)

@@ -194,7 +194,7 @@ class AccessSite:
         requests = {
             READ: (READ, {"unique_id": application}),
             everywhere(READ): (READ, {"unique_id": OTHER[application]}),
-            SEARCH: (SEARCH, {"unique_id": application}),
+            SEARCH: (SEARCH, {}),
             CREATE: (CREATE, event(f"{application}-{self.model.users[session.email].id}")),
             LIST_TOKENS: (LIST_TOKENS, {}),
         }
