@@ -57,13 +57,11 @@ class Site:
         for path, body in [
             ("subscriptions", {"name": owner.name, "from": 0}),
             ("targets", {"name": owner.target, "kind": "json", "secret": self.url}),
-            ("targets", {"name": f"{owner.target}-missing", "kind": "json", "secret": self.url}),
             ("monitors", {"name": owner.name, "per": "script", "targets": targets} | owner.scope),
             (f"monitors/{owner.name}/mute", {"host_name": "fm1", "duration_seconds": 3600}),
         ]:
             made = self.server.call("POST", f"/v1/{path}", body, token=owner.session)
         owner.ids["quiet_time"] = made["quiet_times"][0]["id"]
-        self.server.call("DELETE", f"/v1/targets/{owner.target}-missing")
 
     def create_payroll(self, owner):
         server, name = self.server, owner.name
@@ -109,7 +107,8 @@ class Site:
 @pytest.fixture(scope="class")
 def site(start_cluster):
     with Receiver(allocate(1), lambda *_: []) as receiver:
-        server = start_cluster(serve=True, flags=["--sink-allow", "127.0.0.1"])
+        # Only a cluster accepts a monitor whose target does not exist.
+        server = start_cluster(gateway_flags=["--sink-allow", "127.0.0.1"])
         yield Site(server, f"http://127.0.0.1:{receiver.port}/")
 
 

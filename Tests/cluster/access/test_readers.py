@@ -191,7 +191,7 @@ class TestCaching:
     def test_responses_with_events_say_no_store(self, server):
         server.append([event("signed", application="planox2")])
         kept = event("kept", application="planox2", notes=["x" * 4000])
-        subscription = {"name": "feed", "application": "planox2"}
+        subscription = {"name": "feed"}
         until(lambda: server.ask("GET", "/tlog/checkpoint").status == 200, 120, "a checkpoint")
         for request in [
             ("POST", "/api/v1/audit_events_fmp/create", kept),
@@ -207,7 +207,7 @@ class TestCaching:
             ("GET", "/v1/events?follow=true", None, [("Accept", "text/event-stream")]),
             *(("GET", f"/v1/export?format={form}") for form in ("csv", "ndjson", "json", "tar&until=1")),
             ("POST", "/v1/subscriptions", subscription),
-            ("GET", "/v1/subscriptions/feed/events?application=planox2"),
+            ("GET", "/v1/subscriptions/feed/events"),
         ]:
             assert caching(server, *request) == (200, "no-store"), request[:2]
 

@@ -189,7 +189,7 @@ class TestThreeNodes:
         for node in (1, 2, 3):
             flip_archive(node)
         cluster.start_all()
-        response = cluster.ask("GET", "/v1/events?limit=1", token=cluster.token)
+        response = cluster.ask("GET", "/v1/events", token=cluster.token)
         assert response.status == 500, response.body[:200]
         assert b"entries 1 to" in response.body
         # Pages without rows stand before the damage.
