@@ -94,11 +94,9 @@ import Testing
         #expect(cursor.remaining == 0)
         #expect(read.retention == ledger.retention)
         #expect(read.isClosed(Self.id) == ledger.isClosed(Self.id))
-        var again: [UInt8] = []
+        var (again, optional): ([UInt8], [UInt8]) = ([], [])
         read.appendState(to: &again)
         #expect(again == bytes)
-        // The last two sections are optional.
-        var optional: [UInt8] = []
         ledger.directory.appendDefaultTimes(to: &optional)
         var wholeCounts = [bytes.count - optional.count]
         ledger.retention.account?.append(to: &optional)

@@ -80,7 +80,8 @@ import Testing
         #expect(service.stop() == nil)
     }
 
-    @Test func `a bulk post takes no events when its route is withdrawn during the upload`() throws {
+    @Test func `a bulk post takes no events when its route is withdrawn during the upload`() throws
+    {
         let path = temporaryPath()
         defer { remove(path) }
         let service = try EmbeddedService(

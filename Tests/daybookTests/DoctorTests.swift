@@ -86,6 +86,7 @@ struct DoctorTests {
         )
     }
 
+    private static let weeksAgo = "2026-12-01T19:00:00.000000Z"
     private static let noLeader = #""leader":null,"serves":false,"#
     private static let key = #""has_log_key":true,"log_key_id":"a","signed_events":5,"#
     private static let invited: String =
@@ -142,8 +143,7 @@ struct DoctorTests {
         case .backupFailed: backup(#""failure":"full""#)
         case .backupLate: backup(#""late_at":"2026-12-03T00:00:00.000000Z""#)
         case .compactionFailed: run(#""policy":"latest","state":"no-majority","segments":3"#)
-        case .compactionHeldUp:
-            run(#""waited_for":[{"unread_since":"2026-12-01T19:00:00.000000Z"}]"#)
+        case .compactionHeldUp: run(#""waited_for":[{"unread_since":"\#(weeksAgo)"}]"#)
         case .retentionSuspended: root(#""retention":{"suspended_by":"restore"}"#)
         case .erasuresPending: root(#""erasures_wait_since":"2026-12-21T19:00:00.000000Z""#)
         case .mailFailing: root(#""last_mail_error":"the mail server refused the login""#)

@@ -14,7 +14,8 @@ struct HistoryHints {
 
     init(_ arguments: Arguments) {
         self.arguments = arguments
-        query = try? TypedQuery(arguments.value("query") ?? "", now: .now, times: TimeReading()).query
+        query = try? TypedQuery(arguments.value("query") ?? "", now: .now, times: TimeReading())
+            .query
     }
 
     /// Prints the hints for a search or report.
