@@ -118,12 +118,14 @@ struct ErasureSelection {
 
     func events() throws -> MatchedEvents { try events(replay, matches) }
 
-    /// The events that match only if a text may lie inside a word; nil if every text may.
+    /// The events that match only if a text may lie inside a word; nil if every text may, or if the
+    /// stars would make the text or query too long to search for.
     func insideWords(beside matched: MatchedEvents, _ arguments: Arguments) throws -> InsideWords? {
         var (widened, flags) = (replay, arguments)
         if let term, let ends = search?.wordEnds, !ends.isEmpty {
             let starred =
                 (ends.contains(.start) ? "*" : "") + term + (ends.contains(.end) ? "*" : "")
+            guard starred.utf8.count <= Limits.longStringBytes else { return nil }
             widened.conditions = replay.conditions.map {
                 ($0.name, $0.name == "search.term" ? starred : $0.value)
             }
@@ -131,6 +133,7 @@ struct ErasureSelection {
         } else if widenedQuery == nil {
             return nil
         }
+        guard widenedQuery?.utf8.count ?? 0 <= QueryLimits.bytes else { return nil }
         if let widenedQuery { flags = flags.setting("query", to: widenedQuery) }
         let all = try events(widened, widenedQuery.map { try QueryMatches($0, client) } ?? matches)
         // As in `quotes`, the cluster's own records are searched for the term, or else for the query.

@@ -97,7 +97,9 @@ class Site:
         for who, token in self.outsiders(case).items():
             response = self.send(case, owner.name, token)
             allowed = (200, *REFUSED) if case.shows else REFUSED
-            if response.status not in allowed or any(text.encode() in response.body for text in hidden):
+            # A bulk post has the status of its event in a line.
+            status = response.lines[0]["code"] if response.status == 422 else response.status
+            if status not in allowed or any(text.encode() in response.body for text in hidden):
                 yield f"{who} got {response.status} {response.body[:200]!r}"
         response = self.send(case, owner.name, None if case.needs_administrator else owner.session)
         if not (case.shows.encode() in response.body if case.shows else response.status == 200):
@@ -109,6 +111,8 @@ def site(start_cluster):
     with Receiver(allocate(1), lambda *_: []) as receiver:
         # Only a cluster accepts a monitor whose target does not exist.
         server = start_cluster(gateway_flags=["--sink-allow", "127.0.0.1"])
+        server.offline("target", "create-key", "--genesis", server.genesis)
+        until(lambda: server.call("GET", "/v1/targets")["has_key"], TIMEOUT, "the gateway reads the key")
         yield Site(server, f"http://127.0.0.1:{receiver.port}/")
 
 
@@ -122,7 +126,7 @@ class TestReach:
     def test_the_clusters_operations_are_refused_unless_a_role_names_them(self, site):
         for operation in sorted(OF_THE_CLUSTER):
             for who, token in site.ordinary.items():
-                response = site.send(Case(operation, {"name": "any"}), "", token)
+                response = site.send(Case(operation, {"_": 1}), "", token)
                 assert response.status in (401, 403), (operation, who, response.body)
 
     def test_other_reads_name_no_object(self, site):

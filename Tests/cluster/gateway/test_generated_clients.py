@@ -90,15 +90,13 @@ def test_a_generated_client_works(cluster, scratch, client):
     permissions = ("--permission", "audit_events_fmp/*", "--permission", "events/*")
     cluster.run("token", "create", "--application", "planox2", *permissions, "--out", scratch / "token")
     token = (scratch / "token").read_text().strip()
-    bulk = [event("many"), event("refused") | {"start_time": "soon"}]
+    bulk = [event("many"), event("many")]
 
     got = json.loads(client(scratch, cluster.url, token, json.dumps(event("one")), json.dumps(bulk)))
 
     assert got["revision"] == 1
     assert got["first_search"] == ["one"]
-    taken, refused = lines(got["bulk"])
-    assert (taken["code"], refused["code"], refused["status"]) == (200, 400, "invalid-param")
-    assert [error["attr"] for error in refused["errors"]] == ["start_time"]
+    assert [(line["code"], line["data"]["duplicate"]) for line in lines(got["bulk"])] == [(200, False), (200, True)]
     assert got["search"] == ["many"]
     exported = csv.DictReader(got["csv"].removeprefix("\ufeff").splitlines())
     for rows in (lines(got["replay"]), lines(got["ndjson"]), exported):

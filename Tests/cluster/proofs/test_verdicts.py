@@ -61,7 +61,7 @@ def test_a_period_that_the_checker_demands_must_be_covered(verify, released):
     verify(period, since, "2026-12-25T13:09:46+01:00", until, "2026-12-25T12:09:49Z")
     assert "does not cover that period" in verify(period, since, "2026-12-25", code=1)
     assert "does not cover that period" in verify(period, until, "2026-12-25T12:09:50Z", code=1)
-    assert "takes a time" in verify(period, since, "12/25/2026", code=2)
+    assert "takes a time" in verify(period, since, "Christmas", code=2)
     assert "only to exports" in verify(released[PROOF], since, "2026-12-25", code=2)
 
 

@@ -211,7 +211,7 @@ class TestQueries:
                 assert found == [*queries[query], "end"], query
 
     def test_a_tar_states_its_query_verifies_and_does_not_claim_to_be_complete(self, server, reader, scratch):
-        query, path = "order 48007 recorded:>-1h recorded:<2999-01-01", scratch / "order.tar"
+        query, path = "order 48007 recorded:>-1h recorded:<2999-01-01T00:00:00Z", scratch / "order.tar"
         end = reader.get("/v1/events", {"newest": 1}).lines[0]["sequence"] + 1
         server.run("export", "--query", query, "--until", str(end), "-o", path)
         found = lines(path, "events")

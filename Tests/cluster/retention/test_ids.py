@@ -113,6 +113,8 @@ def test_records_about_an_id_cannot_confirm_a_guess_with_the_cluster_id(server):
 
 
 def test_an_erasure_names_the_host_that_only_a_notification_still_has(server):
+    for row in server.run("application", "list", "--json").rows:
+        server.run("application", "update", row["slug"], "--date-order", "mdy")
     misdated = {"host_name": "zqdoubt", "start_time": "25/11/2026 08:00", "notes": ["dates"]}
     post(server, *(f"doubt-{number}" for number in range(12)), **misdated)
     until(lambda: server.status()["doubted_settings"], 60, "the date order is doubted")
