@@ -83,7 +83,7 @@ def test_a_notification_can_be_marked_as_read_while_it_is_evicted(server):
     """The leader accepts the command, and an entry before it in the log evicts its notification."""
     tries = 100
     for number in range((NOTIFICATIONS + tries) // 10):
-        server.call("POST", "/api/v1/applications/create", {"slug": f"app{number}"})
+        server.call("POST", "/api/v1/applications/create", {"slug": f"app{number}", "date_order": "mdy"})
     for first in range(0, NOTIFICATIONS, 100):
         server.append([doubted_event(number) for number in range(first, first + 100)])
     until(lambda: len(notifications(server)) == NOTIFICATIONS, TIMEOUT, "the list of notifications is full")
