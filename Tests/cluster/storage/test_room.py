@@ -60,7 +60,7 @@ def test_an_erasure_in_every_segment_fits_beside_posts(cluster, rng):
     for node in (1, 2, 3):
         cluster.leave_free(node, WATERMARK + 8 * SEGMENT_BYTES)
     posts = 0
-    with cluster.spawn("erase", "--search", SECRET, "--at-most", "70", "--reason", "r", "--wait", code=3) as erase:
+    with cluster.spawn("erase", "--search", SECRET, "--at-most", "70", "--reason", "r", "--wait") as erase:
 
         def post_until_erased():
             nonlocal posts
@@ -157,7 +157,7 @@ def test_a_node_that_missed_an_erasure_needs_no_room_for_a_second_archive(cluste
         path.unlink()
     cluster.leave_free(3, WATERMARK)
     cluster.leader()
-    cluster.run("erase", "--search", SECRET, "--at-most", "70", "--reason", "r", "--wait")
+    cluster.run("erase", "--search", SECRET, "--at-most", "70", "--reason", "r", "--wait", code=3)
     for first in range(0, posts, 100):
         cluster.append(
             event(f"later-{number}", application="planox2", notes=["x" * 800])
