@@ -81,6 +81,17 @@ import Testing
             (.teams, 202, "", .taken), (.teams, 200, "1", .taken),
             (.teams, 400, "{}", .paused("HTTP 400")),
             (
+                .teams, 410, #"{"error":{"code":"WorkflowNotFound","message":"secret"}}"#,
+                .paused("HTTP 410 WorkflowNotFound: there is no such workflow")
+            ),
+            (
+                .pagerduty, 400, "Invalid routing key",
+                .paused("HTTP 400 Invalid routing key: check the integration key")
+            ),
+            (.pagerduty, 400, "secret", .paused("HTTP 400")),
+            (.json, 200, "OK", .taken),
+            (.json, 200, "OK (not found)", .paused("HTTP 200, but Healthchecks has no such check")),
+            (
                 .teams, 200, "Microsoft Teams endpoint returned HTTP error 429",
                 .later("HTTP 200 with Teams' error 429", seconds: 30)
             ),

@@ -55,6 +55,36 @@ import Testing
 
     @Test(
         arguments: [
+            ("queued", ["attachments", "multiple-recipients", "sending-backlogged"], nil),
+            (
+                "queued",
+                [
+                    "free-trial-sends-exhausted", "hourly-quota-exhausted", "monthly-limit-reached",
+                    "sending-paused", "sending-suspended", "account-suspended", "a-new-reason",
+                ], .held
+            ),
+            ("rejected", ["unsigned", "invalid-sender", "test-mode-limit"], .passing),
+            (
+                "rejected",
+                ["hard-bounce", "soft-bounce", "spam", "unsub", "custom", "invalid", "rule"],
+                .lasting
+            ),
+        ] as [(String, [String], MailFailure.Kind?)])
+    func `each documented reason is about the mail, the address or the account`(
+        _ status: String, _ reasons: [String], _ kind: MailFailure.Kind?
+    ) {
+        let member = status == "queued" ? "queued_reason" : "reject_reason"
+        for reason in reasons {
+            let body = #"[{"status":"\#(status)","\#(member)":"\#(reason)"}]"#
+            let found = Mandrill.refusal(
+                status: 200, body: Array(body.utf8), key: [], recipient: "")
+            #expect(found == kind.map { MailFailure($0, "\(status): \(reason)") })
+            #expect(MailFailure.concernsAddress("\(status): \(reason)") == (kind == .lasting))
+        }
+    }
+
+    @Test(
+        arguments: [
             (200, #"[{"email":"a@b.c","status":"sent","reject_reason":null,"_id":"1"}]"#, nil),
             (200, #"[{"email":"a@b.c","status":"queued","_id":"1"}]"#, nil),
             (200, #"[{"email":"a@b.c","status":"scheduled","_id":"1"}]"#, nil),

@@ -97,6 +97,12 @@ struct DoctorTests {
         root(#""compaction":{"run":{\#(members)}}"#)
     }
 
+    private static func senders(isKnown: Bool) -> String {
+        isKnown
+            ? #""failing_senders":[{"application":"a","count":10}]"#
+            : #""unknown_senders":[{"address":"10.0.0.9","count":10}]"#
+    }
+
     /// The members of the second node, of the others, and of the root that show a kind of trouble.
     private static func trouble(_ kind: FindingKind) -> (String, String, String) {
         switch kind {
@@ -160,7 +166,7 @@ struct DoctorTests {
         case .targetUnreadable: root(#""unreadable_targets":["ops"]"#)
         case .tokensOfAbsentUsers: root(#""tokens_of_absent_users":{"count":1,"first":["1"]}"#)
         case .revokedTokenTried: root(#""revoked_tokens_tried":{"count":1,"first":["fm1"]}"#)
-        case .eventsRefused: root(#""failing_senders":[{"application":"a","count":10}]"#)
+        case .eventsRefused, .senderUnknown: root(senders(isKnown: kind == .eventsRefused))
         case .signInFailing: root(#""sign_in_error":"invalid_client""#)
         case .releaseOlder: node(#""protocol":4"#)
         case .upgradeUnfinished: root(#""upgrade":{"rules":2,"newest_rules":3,"waits_for":[]}"#)

@@ -106,6 +106,7 @@ extension Ledger {
         if format >= .eighthRules { retention.account?.append(to: &bytes) }
         if format >= .eighthRules { directory.clockReading?.append(to: &bytes) }
         if format >= .ninthRules { directory.appendDefaultTimes(to: &bytes) }
+        if format >= .ninthRules { directory.refusals.appendSection(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
             bytes += [Self.inheritedKeyTag] + inheritedKey
         }
@@ -167,6 +168,7 @@ extension Ledger {
         if format >= .eighthRules { retention.account = try RunAccount.read(&cursor, bytes) }
         if format >= .eighthRules { directory.clockReading = try ClockReading(&cursor, bytes) }
         if format >= .ninthRules { try directory.readDefaultTimes(&cursor, bytes) }
+        if format >= .ninthRules { try directory.refusals.readSection(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
         {
             inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())

@@ -30,4 +30,5 @@ enum StateSection: UInt8 {
     case runAccount = 171
     case clockReading = 172
     case defaultTimes = 190
+    case refusals = 205
 }

@@ -113,6 +113,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var hasDefaultTimes: Bool { self >= .v9 }
     /// Every leader knows a submitted record's `TimeCorrection`.
     package var correctsTimes: Bool { self >= .v9 }
+    /// Gateways report the posts that they refuse, and the directory sums them up.
+    package var recordsRefusedPosts: Bool { self >= .v9 }
 
     /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
     package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {

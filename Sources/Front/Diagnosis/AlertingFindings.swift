@@ -22,13 +22,24 @@ enum AlertingFindings {
                     host: examination.gatewayHost("each"),
                     step: examination.installation.journal(.gateway, "-g monitor")))
         }
-        for target in alerting.failingTargets {
+        for target in alerting.failingTargets where target.name == alerting.heartbeat {
+            findings.append(
+                Finding(
+                    .targetFailing, subject: target.name,
+                    problem: "The last heartbeat to \(target.name) failed: \(target.error).",
+                    meaning:
+                        "Nobody may notice when Daybook is down. Compare the target's URL with "
+                        + "that of the check. This ends with the next heartbeat that is delivered.",
+                    command: examination.daybook("target update \(target.name)")))
+        }
+        for target in alerting.failingTargets where target.name != alerting.heartbeat {
             findings.append(
                 Finding(
                     .targetFailing, subject: target.name,
                     problem:
                         "The last message to the target \(target.name) failed: \(target.error).",
-                    meaning: "Alerts may not arrive there. If its URL has changed, run `daybook "
+                    meaning:
+                        "Alerts may not arrive there. If its URL or key has changed, run `daybook "
                         + "target update \(target.name)`. A delivered message or test clears this.",
                     command: examination.daybook("target test \(target.name)")))
         }

@@ -250,7 +250,7 @@ extension ClusterExamination {
         findings += missingLibrary(at: nil) + unreadableTargets(at: nil) + missingHeartbeat(at: nil)
         findings += forbiddenTargets(at: nil)
         findings += unreadableClientSecret(at: nil) + failingSignIn(at: nil) + tokensOfAbsentUsers
-        findings += revokedTokensTried(at: nil) + refusedEvents(at: nil)
+        findings += revokedTokensTried(at: nil) + refusedEvents + unknownSenders
     }
 
     /// The end of a sentence that counts things and names the first.

@@ -65,6 +65,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case tokensOfAbsentUsers = "tokens-of-absent-users"
     case revokedTokenTried = "revoked-token-tried"
     case eventsRefused = "events-refused"
+    case senderUnknown = "sender-unknown"
     case gatewayLacksLibcurl = "gateway-lacks-libcurl"
     case releaseOlder = "release-older"
     case upgradeUnfinished = "upgrade-unfinished"
@@ -118,7 +119,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .sinkSkipped, .sinkPaused, .sinkFailing, .sinkWaiting: "a-sink-gets-no-events"
         case .monitorUnevaluated: "monitors-are-not-evaluated"
         case .targetFailing, .messageRefused: "a-target-fails"
-        case .eventsRefused: "clients-are-refused"
+        case .eventsRefused, .senderUnknown: "clients-are-refused"
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing,

@@ -1,13 +1,13 @@
 // A finding is sent to the administrator unless this file says otherwise.
 
 extension FindingKind {
-    /// Whether nothing is broken, so that no message is sent. A kind that quotes events, as
+    /// Whether no message is sent: nothing is broken, or any stranger can cause it. A kind that quotes events, as
     /// `settingDoubtful` does, must be listed here: no erasure reaches a stored finding.
     package var isAdvice: Bool {
         [
             .notificationsUnread, .tokensOfAbsentUsers, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .retentionSuspended, .revokedTokenTried,
-            .settingsDiffer, .httpsIncomplete, .compactionHeldUp,
+            .settingsDiffer, .httpsIncomplete, .compactionHeldUp, .senderUnknown,
         ].contains(self)
     }
 
@@ -23,7 +23,7 @@ extension FindingKind {
     package var isOfOneGateway: Bool {
         [
             .witnessConflict, .witnessFailing, .signInFailing, .certificateRunsOut,
-            .gatewayLacksLibcurl, .targetUnreadable, .mailFailing, .eventsRefused,
+            .gatewayLacksLibcurl, .targetUnreadable, .mailFailing,
         ].contains(self)
     }
 

@@ -57,7 +57,7 @@ final class GatewayLoops: Sendable {
     let logins: Locked<LoginThrottle> = Locked(LoginThrottle(seed: RandomBytes.makeSeed()))
     /// Refused attempts of all loops, until one of them records them.
     let refusals: Locked<RefusalSchedule> = Locked(RefusalSchedule())
-    let failingSenders: Locked<FailingSenders> = Locked(FailingSenders())
+    let refusedPosts: Locked<RefusedPostReporter> = Locked(RefusedPostReporter())
     /// The exit result of each loop but the first: an error message, or nil.
     private let ended: Mailbox<String?>
 

@@ -74,8 +74,10 @@ extension GatewayServer {
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })
             let tries = loops.refusals.withLock { $0.revokedTokens }
             view.revokedTokensTried = tries.view(at: Self.wall, core.state)
-            view.failingSenders = loops.failingSenders.withLock { $0 }.view(
+            let senders: [FailingSenderView] = loops.refusedPosts.withLock { $0 }.failingSenders(
                 at: Self.wall, core.state)
+            view.failingSenders = senders.filter { $0.address == nil }
+            view.unknownSenders = senders.filter { $0.address != nil }
             if let host = configuration.host, host.isMember {
                 view.sharedSettings = host.setup.sharedSettings
             }

@@ -6,32 +6,24 @@ import Linux
 import PeerWire
 import Records
 
-/// Brings the records of refused logins and credentials into the log, and refused posts into the status.
+/// Brings the counts of refused logins, credentials and posts into the log.
 final class RefusalRecorder: BackgroundWork {
     /// Unconfirmed commands, keyed by exchange. Each is sent until the leader has answered, and its
     /// request id prevents a copy.
     private var unconfirmed: [UInt64: (command: DirectoryCommand, record: [UInt8])] = [:]
     private var lastExchange: UInt64 = 0
     private var isClosing: Bool = false
+    private var isClosed: Bool = false
 
     var owner: ExchangeID.Owner? { .refusals }
     private(set) var isDelivering: Bool = false
 
     func sweep(_ loop: GatewayServer, now: Instant) {
         record(loop, isLast: false, now: now)
-        guard !loop.core.features.refusedPosts.isEmpty else { return }
-        let state = loop.core.state
-        let begun = loop.loops.failingSenders.withLock {
-            $0.add(&loop.core.features.refusedPosts, at: GatewayServer.wall, state)
-        }
-        for sender in begun {
-            loop.log.write(
-                .warning, "a program's events keep being refused",
-                [("sender", sender.title), ("why", sender.lastReason)])
-        }
+        reportPosts(loop, now: now)
     }
 
-    func close() { isClosing = true }
+    func close() { (isClosing, isClosed) = (true, true) }
 
     func idleUntil(_ loop: GatewayServer) -> Instant { loop.isStopping ? .zero : .never }
 
@@ -39,7 +31,9 @@ final class RefusalRecorder: BackgroundWork {
         guard loop.isStopping else { return }
         if isClosing { record(loop, isLast: true, now: now) }
         isClosing = false
-        isDelivering = !unconfirmed.isEmpty && loop.cluster.leader != nil
+        if isClosed { reportPosts(loop, now: now) }
+        let isIdle: Bool = unconfirmed.isEmpty && loop.loops.refusedPosts.withLock { $0.isIdle }
+        isDelivering = !isIdle && loop.cluster.leader != nil
     }
 
     func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
@@ -64,6 +58,20 @@ final class RefusalRecorder: BackgroundWork {
             lastExchange += 1
             unconfirmed[lastExchange] = (.refusals(request: request), record)
             send(lastExchange, loop, now: now)
+        }
+    }
+
+    private func reportPosts(_ loop: GatewayServer, now: Instant) {
+        let (state, time, isLast) = (loop.core.state, loop.moment(now), isClosed)
+        let (report, begun) = loop.loops.refusedPosts.withLock { reporter in
+            reporter.collect(&loop.core.features.refusedPosts, at: time.wall, state)
+            return reporter.advance(at: time, isLast: isLast, seed: RandomBytes.makeSeed(), state)
+        }
+        if let report { loop.cluster.report([MailReport.refusals(report)]) }
+        for sender in begun {
+            loop.log.write(
+                .warning, "a program's events keep being refused",
+                [("sender", sender.title), ("why", sender.lastReason)])
         }
     }
 

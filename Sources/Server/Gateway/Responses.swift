@@ -75,12 +75,13 @@ extension GatewayServer {
     ) {
         let state = core.state
         guard let id = connection.credentialID else {
-            let (head, bytes) = (connection.http.head, connection.http.bytes)
             return core.features.refusedPosts.count(
-                reason, ofUnidentified: head, bytes.span, state)
+                reason, ofUnidentified: connection.http, from: connection.source.address,
+                at: Self.wall, state)
         }
         guard connection.recordsEvents else { return }
-        core.features.refusedPosts.count(reason, of: id, isPartial: isPartial, state)
+        core.features.refusedPosts.count(
+            reason, of: id, isPartial: isPartial, at: Self.wall, state)
     }
 
     /// Ends a request that may wait for the cluster: with `refusal`, or by aborting its stream.

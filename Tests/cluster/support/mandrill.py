@@ -89,6 +89,9 @@ class Mandrill:
             row["status"] = "sent"
         elif mode == "rejected":
             row["reject_reason"] = "hard-bounce"
+        elif ": " in mode:
+            row["status"], reason = mode.split(": ")
+            row["queued_reason" if row["status"] == "queued" else "reject_reason"] = reason
         elif mode == "error":
             return self.reply(handler, 500, {
                 "status": "error", "code": -1, "name": "Invalid_Key",

@@ -32,6 +32,7 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var mail = MailBook()
     package internal(set) var monitors: MonitorBook = .init()
     package internal(set) var findings: FindingBook = .init()
+    package internal(set) var refusals: RefusalBook = .init()
     package internal(set) var backups: BackupBook = .init()
     package internal(set) var invitations: InvitationBook = .init()
     package internal(set) var targets: TargetBook = .init()

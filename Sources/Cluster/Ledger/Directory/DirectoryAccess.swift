@@ -25,6 +25,7 @@ extension Directory {
         try invitations.readSection(&cursor, bytes)
         clockReading = try ClockReading(&cursor, bytes)
         try readDefaultTimes(&cursor, bytes)
+        try refusals.readSection(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -47,6 +48,7 @@ extension Directory {
         invitations.appendSection(to: &bytes)
         clockReading?.append(to: &bytes)
         appendDefaultTimes(to: &bytes)
+        refusals.appendSection(to: &bytes)
         return bytes
     }
 

@@ -22,6 +22,7 @@ extension Directory {
         switch report {
         case .doubt(let doubt): isNews(doubt)
         case .target: true
+        case .refusals(let report): !refusals.has(report)
         case .finding(let report):
             findings.isNews(report, recipients: FindingAudience(self).recipients)
         case .sink(let report): isNews(report)
@@ -48,6 +49,7 @@ extension Directory {
         FindingMessages.note(reports, in: &self, at: time)
         for case .sink(let report) in reports { note(report, at: time) }
         for case .target(let outcome) in reports { targets.note(outcome, at: time) }
+        for case .refusals(let report) in reports { refusals.apply(report, at: time) }
         for case .monitors(let report) in reports {
             let (orders, isFull): ([MailOrder], Bool) = monitors.apply(report, at: time)
             send(orders, at: time)

@@ -186,7 +186,8 @@ package struct MailBook: Equatable, Sendable {
                 $0.state == .witnessConflict && $0.rule.hasSameBytes(as: witness)
                     && ($0.readAt == nil || $0.reason == Self.conflictReason(size))
             }
-        case .doubt, .sink, .compactionPassed, .revisionsLost, .monitors, .target, .finding:
+        case .doubt, .sink, .compactionPassed, .revisionsLost, .monitors, .target, .finding,
+            .refusals:
             return false
         }
     }
@@ -323,7 +324,9 @@ package struct MailBook: Equatable, Sendable {
                 $0.rule = witness
             }
         // The directory knows applications, sinks and monitors.
-        case .doubt, .sink, .compactionPassed, .revisionsLost, .monitors, .target, .finding: break
+        case .doubt, .sink, .compactionPassed, .revisionsLost, .monitors, .target, .finding,
+            .refusals:
+            break
         }
     }
 

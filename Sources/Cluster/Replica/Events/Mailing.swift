@@ -52,6 +52,7 @@ extension Replica {
     private func admitted(_ report: MailReport) -> MailReport? {
         switch report {
         case .compactionPassed, .revisionsLost: nil
+        case .refusals: log.ledger.rules.version.recordsRefusedPosts ? report : nil
         case .sink(let report):
             log.ledger.directory.report(report, under: log.ledger.rules.version).map { .sink($0) }
         default: report

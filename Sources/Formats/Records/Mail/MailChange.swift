@@ -184,6 +184,8 @@ package enum MailReport: Equatable, Sendable {
     case monitors(MonitorReport)
     /// From `LogRules.v5` on.
     case target(TargetOutcome)
+    /// From `LogRules.v9` on.
+    case refusals(RefusalReport)
 
     /// The report as rules before `LogRules.v3` know it; nil where they know none.
     package var older: MailReport? {
@@ -193,7 +195,7 @@ package enum MailReport: Equatable, Sendable {
             .failed(mail, attempt: attempt, reason: reason)
         case .keepNotices, .targetTested: nil
         case .slow(let mail): .overdue(mail)
-        case .witnessConflict, .target: nil
+        case .witnessConflict, .target, .refusals: nil
         case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
         case .doubt, .sink, .compactionPassed, .revisionsLost, .finding: nil
         case .claim, .delivered, .failed, .overdue, .release: self
@@ -228,6 +230,7 @@ package enum MailReport: Equatable, Sendable {
         case 9: self = .slow(try cursor.integer(bytes))
         case 10: self = .sink(try SinkReport(&cursor, bytes))
         case 150: self = .finding(try FindingReport(&cursor, bytes))
+        case 153: self = .refusals(try RefusalReport(&cursor, bytes))
         case 40: self = .compactionPassed(try cursor.sequences(bytes))
         case 41: self = .revisionsLost(try AffectedReader.list(&cursor, bytes))
         case 30: self = .upgradeAlerts
@@ -283,6 +286,9 @@ package enum MailReport: Equatable, Sendable {
             AffectedReader.append(readers, to: &bytes)
         case .finding(let report):
             bytes.append(150)
+            report.append(to: &bytes)
+        case .refusals(let report):
+            bytes.append(153)
             report.append(to: &bytes)
         case .sink(let report):
             bytes.append(10)

@@ -147,9 +147,19 @@ package enum ChatEncoder {
         case .slack: SlackEncoder.outcome(head, body)
         case .teams: TeamsEncoder.outcome(head, body)
         case .ntfy: NtfyEncoder.outcome(head, body)
-        case .pagerduty: PagerDutyEncoder.outcome(head)
-        default: SinkOutcome(head)
+        case .pagerduty: PagerDutyEncoder.outcome(head, body)
+        default: ignoredPing(head, body) ?? SinkOutcome(head)
         }
+    }
+
+    /// healthchecks.io answers 200 also to a request that it ignores, if the URL has a check's UUID.
+    private static func ignoredPing(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome? {
+        guard head.status == 200 else { return nil }
+        if body.starts(with: "OK (not found)".utf8) {
+            return .paused("HTTP 200, but Healthchecks has no such check")
+        }
+        return body.starts(with: "OK (rate limited)".utf8)
+            ? .later("HTTP 200, but over Healthchecks' rate limit", seconds: 60) : nil
     }
 
     /// `key`: by it PagerDuty recognizes a repetition.

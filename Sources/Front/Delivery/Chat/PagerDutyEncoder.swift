@@ -69,8 +69,16 @@ enum PagerDutyEncoder {
         return value.allSatisfy(\.isWhitespace) ? "Daybook" : value
     }
 
-    static func outcome(_ head: HTTPResponseHead) -> SinkOutcome {
-        guard (200..<300).contains(head.status) else { return SinkOutcome(chat: head) }
+    /// Only known words of a response are repeated, because the rest could quote the key.
+    static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
+        guard (200..<300).contains(head.status) else {
+            let text = String(decoding: body.prefix(1_024), as: UTF8.self)
+            let isAboutKey: Bool =
+                text.contains("Invalid routing key") || text.contains("'routing_key'")
+            return SinkOutcome(
+                chat: head,
+                detail: isAboutKey ? " Invalid routing key: check the integration key" : "")
+        }
         return head.status == 202 ? .taken : .paused("HTTP \(head.status), not PagerDuty's 202")
     }
 }

@@ -5,6 +5,16 @@ import JSON
 ///
 /// Text of events stands in `TextRun`s, which unlike `TextBlock`s and `FactSet`s have no Markdown.
 enum TeamsEncoder {
+    /// Error codes of workflows. No other part of a response is repeated, because it could quote the URL.
+    private static let errorCodes: [(code: String, meaning: String)] = [
+        ("WorkflowTriggerIsNotEnabled", "the workflow is turned off, suspended or deleted"),
+        ("WorkflowNotFound", "there is no such workflow"),
+        (
+            "DirectApiAuthorizationRequired",
+            "the URL is incomplete, or not everyone may start the workflow"
+        ),
+    ]
+
     /// Teams takes 28 KB. Values of a larger message are cut further.
     static let messageBytes: Int = 27_000
 
@@ -65,8 +75,11 @@ enum TeamsEncoder {
     /// Workflows answer 202. The older connectors answer 200 even to what they drop, and say so in
     /// the body.
     static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
-        guard (200..<300).contains(head.status) else { return SinkOutcome(chat: head) }
         let text = String(decoding: body.prefix(1_024), as: UTF8.self)
+        guard (200..<300).contains(head.status) else {
+            let known = errorCodes.first { text.contains("\"\($0.code)\"") }
+            return SinkOutcome(chat: head, detail: known.map { " \($0.code): \($0.meaning)" } ?? "")
+        }
         if text.contains("returned HTTP error 429") {
             return .later("HTTP \(head.status) with Teams' error 429", seconds: 30)
         }

@@ -87,8 +87,12 @@ package struct Heartbeat: Sendable {
         if recipients.isEmpty {
             recipients = directory.monitors.monitors.flatMap(\.definition.delivery.targets)
         }
+        let mailServer = directory.targets.lastDelivery(to: TargetOutcome.mailServerName)
+        // Mail that Mandrill holds has left the queue.
+        let isMailHeld: Bool = mailServer?.outcome.error.map(Mandrill.isHeld) ?? false
         return !recipients.isEmpty
             && recipients.allSatisfy { recipient in
+                if isMailHeld, ChatTarget(recipient) == nil { return true }
                 let name = ChatTarget(recipient)?.name ?? TargetOutcome.name(ofMailTo: recipient)
                 return directory.targets.lastDelivery(to: name)?.outcome.error != nil
                     && directory.mail.owed.contains { $0.order.recipient == recipient }

@@ -10,6 +10,8 @@ package struct MailFailure: Error, Equatable, Sendable {
         case unanswered
         /// The service will never take it.
         case lasting
+        /// The service keeps the mail, but sends none at present. Another attempt would add a copy.
+        case held
     }
 
     package let kind: Kind
@@ -72,6 +74,7 @@ package struct MailFailure: Error, Equatable, Sendable {
         case .passing: .failed(mail.id, attempt: attempt, reason: reason)
         case .unanswered: .unanswered(mail.id, attempt: attempt, reason: reason)
         case .lasting: .refused(mail.id, attempt: attempt, reason: reason)
+        case .held: .delivered(mail.id)
         }
     }
 }

@@ -139,7 +139,9 @@ package struct MailScheduler: Sendable {
     /// An attempt is over; nil: the mail was taken. True if it is a message about incidents that was refused.
     @discardableResult
     package mutating func finished(_ attempt: Attempt, failure: MailFailure?) -> Bool {
-        let failure = failure.map { dueMail.order.judge($0, of: attempt.mail) }
+        let failure: MailFailure? = failure.flatMap {
+            $0.kind == .held ? nil : dueMail.order.judge($0, of: attempt.mail)
+        }
         if failure == nil {
             dueMail.order.noteDelivery(to: attempt.mail.order.recipient, of: attempt.mail.id)
         }
@@ -295,7 +297,7 @@ extension MailReport {
         case .delivered(let mail), .failed(let mail, _, _), .unanswered(let mail, _, _),
             .refused(let mail, _, _):
             mail
-        case .witnessConflict, .target, .finding: nil
+        case .witnessConflict, .target, .finding, .refusals: nil
         case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
         case .keepNotices, .targetTested: nil
         case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed, .revisionsLost:

@@ -88,10 +88,6 @@ package struct MailText: Equatable, Sendable {
 }
 
 package enum Mandrill {
-    /// The statuses of a recipient that gets no mail.
-    private static let refusals: [String] = ["rejected", "invalid"]
-    /// Rejections that concern the sender or the account, and so every mail.
-    private static let accountReasons: [String] = ["unsigned", "invalid-sender", "test-mode-limit"]
     /// Bytes of an answer that are read. A longer one is no answer.
     package static let answerBytes = 64 * 1_024
     /// The header, and in lower case with underscores the metadata, that all attempts of one mail
@@ -173,9 +169,32 @@ package enum Mandrill {
     }
 
     /// Whether a stored reason is that of a `refusal` of the recipient's address.
-    static func isAboutRecipient(_ reason: String) -> Bool {
-        refusals.contains { reason.hasPrefix("\($0): ") }
-            && !accountReasons.contains { reason.hasSuffix(": \($0)") }
+    static func isAboutRecipient(_ reason: String) -> Bool { kind(ofStored: reason) == .lasting }
+
+    /// Whether a stored reason says that Mandrill keeps the account's mail without sending it.
+    static func isHeld(_ reason: String) -> Bool { kind(ofStored: reason) == .held }
+
+    private static func kind(ofStored text: String) -> MailFailure.Kind? {
+        let parts: [Substring] = text.split(separator: ": ", maxSplits: 1)
+        return parts.count == 2 ? kind(status: String(parts[0]), reason: String(parts[1])) : nil
+    }
+
+    /// What a recipient's status and reason mean (`messages/send` in Mailchimp's description of the
+    /// API); nil if the mail is on its way. Only `lasting` is about the address. The rest is about
+    /// the account, and so about every mail.
+    private static func kind(status: String, reason: String?) -> MailFailure.Kind? {
+        switch (status, reason) {
+        case ("sent", _), ("scheduled", _): nil
+        case ("queued", nil), ("queued", "attachments"), ("queued", "multiple-recipients"),
+            ("queued", "sending-backlogged"):
+            nil
+        case ("queued", _): .held
+        case ("rejected", "unsigned"), ("rejected", "invalid-sender"),
+            ("rejected", "test-mode-limit"):
+            .passing
+        case ("rejected", _), ("invalid", _): .lasting
+        default: .passing
+        }
     }
 
     private static func failure(_ status: Int, _ body: [UInt8]) -> MailFailure? {
@@ -190,10 +209,10 @@ package enum Mandrill {
             let first = document.firstChild(of: document.root),
             let state = text("status", first)
         {
-            if ["sent", "queued", "scheduled"].contains(state) { return nil }
-            return MailFailure(
-                refusals.contains(state) ? .lasting : .passing,
-                "\(state): \(text("reject_reason", first) ?? "no reason is given")")
+            let reason: String? = text(state == "queued" ? "queued_reason" : "reject_reason", first)
+            return kind(status: state, reason: reason).map {
+                MailFailure($0, "\(state): \(reason ?? "no reason is given")")
+            }
         }
         if text("status", document.root) == "error" {
             let name = text("name", document.root) ?? "error"

@@ -10,7 +10,7 @@ extension ClusterExamination {
             forbiddenTargets(at: gateway), unreadableTargets(at: gateway),
             missingHeartbeat(at: gateway), unusableMail(at: gateway),
             unreadableClientSecret(at: gateway), failingSignIn(at: gateway),
-            revokedTokensTried(at: gateway), refusedEvents(at: gateway), view.setupFindings,
+            revokedTokensTried(at: gateway), view.setupFindings,
             gatewayClock(on: gateway.host),
         ]
         return Array(groups.joined())

@@ -62,6 +62,7 @@ package struct ClusterView: StatusObject {
     /// Revoked tokens that this gateway keeps refusing.
     package var revokedTokensTried: NameList?
     package var failingSenders: [FailingSenderView] = []
+    package var unknownSenders: [FailingSenderView] = []
     package var storedTargets: UInt64?
     package var unreadableTargets: [String]?
     package var forbiddenTargets: [String]?
@@ -126,6 +127,7 @@ package struct ClusterView: StatusObject {
         coder.optional("tokens_of_absent_users", &tokensOfAbsentUsers)
         coder.optional("revoked_tokens_tried", &revokedTokensTried)
         coder.member("failing_senders", &failingSenders, unless: [])
+        coder.member("unknown_senders", &unknownSenders, unless: [])
         coder.optional("stored_targets", &storedTargets)
         coder.optional("unreadable_targets", &unreadableTargets)
         coder.optional("forbidden_targets", &forbiddenTargets)

@@ -1,8 +1,10 @@
 package import Records
 
-/// A program whose events this gateway keeps refusing.
+/// A program whose events keep being refused.
 package struct FailingSenderView: StatusObject {
-    /// Both are nil for the sessions of an application.
+    /// Only without a known token. `others` stands for all beyond a limit.
+    package var address: String?
+    /// Both are nil for the sessions of an application, and with an address.
     package var token: String?
     package var tokenName: String?
     /// Empty for an administrator's token that names none.
@@ -18,6 +20,7 @@ package struct FailingSenderView: StatusObject {
     package init() {}
 
     package mutating func code(_ coder: inout some StatusCoder) {
+        coder.optional("address", &address)
         coder.optional("token", &token)
         coder.optional("token_name", &tokenName)
         coder.member("application", &application)
@@ -30,6 +33,9 @@ package struct FailingSenderView: StatusObject {
 
     /// The program as a sentence names it.
     package var title: String {
+        if let address {
+            return PostSender.address(address) == .otherAddresses ? "further addresses" : address
+        }
         guard let token else { return "users of \(application)" }
         let name = tokenName.flatMap { $0.isEmpty ? nil : " (\($0))" } ?? ""
         return "the token \(token)\(name)" + (application.isEmpty ? "" : " of \(application)")

@@ -282,6 +282,10 @@ package struct GatewayCore {
         try PathObject.requireReach(&request, bytes, state)
         let plan: RequestPlan = try route.handler(&request, bytes, state, &features)
         memo = request.memo
+        if route === EventRoutes.create {
+            features.refusedPosts.noteAccepted(
+                request.parameters.set, from: incoming.source.address, at: time.wall, state)
+        }
         if let times = request.timesRead { handling.timesRead = times.header }
         // Record the session's use. The compatible API does so after the handler, because there a
         // refused request does not count as a use.

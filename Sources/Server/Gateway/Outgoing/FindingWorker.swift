@@ -90,10 +90,11 @@ final class FindingWorker: BackgroundWork {
             return ChatWorkers.send([mail], to: target, context, shouldSend: { true })?.reason
         }
         guard let server else { return "this gateway has no mail server" }
-        return server.send(
+        let failure: MailFailure? = server.send(
             text: MailText(order, user: nil, console: context.console, context: context.notices),
             to: order.recipient, from: sender, rules: rules,
-            name: Mandrill.name(of: mail.id, cluster: context.cluster))?.reason
+            name: Mandrill.name(of: mail.id, cluster: context.cluster))
+        return failure?.kind == .held ? nil : failure?.reason
     }
 
     private func note(_ failure: String?, of order: MailOrder, _ loop: GatewayServer) {

@@ -90,11 +90,12 @@ final class HeartbeatWorker: BackgroundWork {
 }
 
 extension SecretURLClient.Outcome {
-    /// nil for any status of 2xx.
+    /// nil if the heartbeat was delivered.
     fileprivate var failure: String? {
         switch self {
         case .response(let response):
-            (200..<300).contains(response.head.status) ? nil : "HTTP \(response.head.status)"
+            ChatEncoder.outcome(response.head, response.body, kind: .json, at: GatewayServer.wall)
+                .reason
         case .failed(let reason): reason
         case .withdrawn: "it was not sent"
         }

@@ -20,9 +20,13 @@ package enum AlertingStatus {
             .map(\.name)
         let failures = directory.targets.failures
         let uses = failures.isEmpty ? [:] : directory.targetUses
-        // A sink has findings of its own.
+        // A sink has findings of its own, and so has a heartbeat without a target.
+        let heartbeat: String? =
+            state.targetSite.missingHeartbeat(directory) == nil ? view.heartbeat : nil
         for outcome in failures
-        where uses[outcome.name]?.contains(where: { !$0.label.hasPrefix("sink ") }) == true {
+        where outcome.name == heartbeat
+            || uses[outcome.name]?.contains(where: { !$0.label.hasPrefix("sink ") }) == true
+        {
             view.failingTargets.append(.init(outcome.name, error: outcome.error ?? ""))
         }
         view.failingTargets.sort { $0.name < $1.name }

@@ -1,16 +1,10 @@
 package import Records
 
-/// Decides when a gateway records its refused attempts: at once after a quiet time, and then after
-/// pauses that grow, so that a flood adds few records.
+/// The refused attempts of a gateway's loops, until the next round of its `RefusalPace`.
 package struct RefusalSchedule: Sendable {
-    static let firstPauseNanoseconds: UInt64 = 4_000_000_000
-    /// After so long without a refusal the pauses begin anew.
-    static let longestPauseNanoseconds: UInt64 = 600_000_000_000
-
     package private(set) var revokedTokens: RevokedTokenTries = .init()
     private var counts: RefusalCounts = .init()
-    private var recordedAt: Instant = .zero
-    private var pauseNanoseconds: UInt64 = 0
+    private var pace: RefusalPace = .init()
 
     package init() {}
 
@@ -25,12 +19,9 @@ package struct RefusalSchedule: Sendable {
     package mutating func takeRecords(now: Instant, isLast: Bool, _ state: GatewayState)
         -> [[UInt8]]
     {
-        let elapsed = now.nanoseconds(since: recordedAt)
-        if counts.isEmpty, elapsed >= Self.longestPauseNanoseconds { pauseNanoseconds = 0 }
-        guard !counts.isEmpty, isLast || elapsed >= pauseNanoseconds else { return [] }
-        recordedAt = now
-        pauseNanoseconds = min(
-            max(4 * pauseNanoseconds, Self.firstPauseNanoseconds), Self.longestPauseNanoseconds)
+        guard pace.takeRound(hasCounts: !counts.isEmpty, isUrgent: isLast, now: now) else {
+            return []
+        }
         defer { counts = RefusalCounts() }
         return counts.records(state)
     }
