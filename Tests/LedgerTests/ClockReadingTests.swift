@@ -74,6 +74,24 @@ import Testing
         #expect(site.directory.monitors.monitors.map(\.changedAt) == [jumps ? created : moved])
     }
 
+    @Test func `sessions keep their age through a clock that is behind`() {
+        var site = Site(logTime: Self.right)
+        site.logIn(101)
+        site.logTime = site.logTime.advanced(byMicroseconds: SessionRules.idleTime)
+        site.logIn(102)
+        let stopped = site.logTime
+        let wrong = stopped.advanced(byMicroseconds: -50_000 * Self.minute)
+        for clock in [wrong, wrong.advanced(byMicroseconds: 10 * Self.minute)] {
+            site.apply(.setClock(clock, movesSessions: true))
+            #expect(site.directory.standing(of: TokenID(101), at: clock) == .expired)
+            #expect(site.directory.standing(of: TokenID(102), at: clock) == .usable)
+        }
+        site.logTime = stopped.advanced(byMicroseconds: 11 * Self.minute)
+        site.apply(.setClock(nil, movesSessions: true))
+        #expect(site.directory.standing(of: TokenID(101), at: site.logTime) == .expired)
+        #expect(site.life(of: 102, after: stopped) == SessionRules.idleTime + 1)
+    }
+
     @Test func `a clock that is set back again waits anew, and the end returns to the log's time`()
     {
         var site = Site(logTime: Self.right)

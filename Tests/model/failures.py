@@ -5,6 +5,8 @@ import threading
 
 import times
 import writes
+from support.cluster import CLOCK_REPORTS_MS
+from violations import Violation
 
 
 def leader(world):
@@ -70,7 +72,20 @@ def kill_during_post(world):
 
 
 def clock_error(world):
-    """The leader's clock is an hour ahead for a few posts, and is then corrected."""
+    """The leader's clock is an hour ahead for a few posts. The other nodes outvote it, so none is misdated."""
+    if sum(name.startswith("node-") for name in world.cluster.running) < 3:
+        return
+    since = {}
+
+    def have_compared():
+        rows = world.status()["nodes"]
+        if any("uptime_ms" not in row or abs(row.get("clock_ahead_ms", 0)) > 60_000 for row in rows):
+            since.clear()
+            return False
+        elapsed = [row["uptime_ms"] - since.setdefault(row["id"], row["uptime_ms"]) for row in rows]
+        return min(elapsed) >= CLOCK_REPORTS_MS
+
+    world.wait(have_compared, Violation("alive", "the nodes do not compare their clocks"))
     name = leader(world)
     world.note(f"the clock of {name} is an hour ahead for the next posts")
     world.clock.set_error(name, times.HOUR)

@@ -24,6 +24,8 @@ package enum ExportCommand {
                 A .tar file proves to `daybook verify` that its events are unchanged. With --complete
                 it also proves that none is missing; --wait then defaults to 300. Such a file has all
                 that was recorded between the period's events, which after an import can be much more.
+
+                Times of recording that a wrong clock has misdated are refused: use --from and --until.
                 """,
             flags: Flag.selection + [
                 .value("out", "FILE", "the file to create (default: standard output)"),

@@ -120,7 +120,7 @@ package struct ChangeEffect {
         case .monitor(let change): self.init(of: change, in: directory.monitors)
         case .mail, .useSessions, .useSubscriptions, .leases, .knowOwners, .unsetDateOrders,
             .backup, .invitation,
-            .setClock:
+            .setClock, .setClockErrors:
             self.init("")
         }
     }

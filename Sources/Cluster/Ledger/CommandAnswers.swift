@@ -88,7 +88,7 @@ extension CommandAnswer {
         case .directory(.signIn(let signIn)) where signIn.denial == nil:
             self = .session(signIn.session.id)
         case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions),
-            .directory(.setClock),
+            .directory(.setClock), .directory(.setClockErrors),
             .directory(.leases):
             return nil
         case .directory: self = .changed

@@ -366,7 +366,7 @@ package struct Ledger {
             // The ciphertext that it deletes or replaces has to leave the segments.
             if directory.losesSecret(by: change) { retention.deletedUsers(at: header.index) }
         }
-        if case .directory(.setClock) = change, !rules.version.recordsClock {
+        guard rules.version.admits(clockChange: change) else {
             throw .malformed(header.index, offset: start)
         }
         let alertRules: MailRules = directory.mail.rules

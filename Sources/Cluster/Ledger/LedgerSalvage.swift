@@ -37,7 +37,8 @@ extension Ledger {
         switch command.change {
         case .compact(let order): raiseExpiryBound(for: order, at: header.timestamp)
         case .erase, .eraseRecords, .eraseBatch: return false
-        case .directory(.setClock): return directory.apply(command.change, at: header.timestamp)
+        case .directory(.setClock), .directory(.setClockErrors):
+            return directory.apply(command.change, at: header.timestamp)
         default:
             // The entry that raised the rules may be lost, and rules 6 admit every command. Later
             // rules are not assumed: they would let an older login lengthen sessions.

@@ -105,6 +105,7 @@ extension Ledger {
         if format >= .sixthRules { readerRestart?.append(to: &bytes) }
         if format >= .eighthRules { retention.account?.append(to: &bytes) }
         if format >= .eighthRules { directory.clockReading?.append(to: &bytes) }
+        if format >= .ninthRules { directory.appendClockErrors(to: &bytes) }
         if format >= .ninthRules { directory.appendDefaultTimes(to: &bytes) }
         if format >= .ninthRules { directory.refusals.appendSection(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
@@ -167,6 +168,7 @@ extension Ledger {
         if format >= .sixthRules { readerRestart = try ReaderRestart.read(&cursor, bytes) }
         if format >= .eighthRules { retention.account = try RunAccount.read(&cursor, bytes) }
         if format >= .eighthRules { directory.clockReading = try ClockReading(&cursor, bytes) }
+        if format >= .ninthRules { try directory.readClockErrors(&cursor, bytes) }
         if format >= .ninthRules { try directory.readDefaultTimes(&cursor, bytes) }
         if format >= .ninthRules { try directory.refusals.readSection(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag

@@ -29,6 +29,7 @@ enum StateSection: UInt8 {
     case readerRestart = 170
     case runAccount = 171
     case clockReading = 172
+    case clockErrors = 210
     case defaultTimes = 190
     case refusals = 205
 }

@@ -114,6 +114,8 @@ package struct Replica {
             case .countedCovered(let result): administration.counted(result, &turn)
             case .measured(let run, let files):
                 administration.measurement?.measured(files, for: run, &turn)
+            case .readClocks(let history, let isComplete):
+                log.clockSurvey = ClockSurvey(history: history, isComplete: isComplete)
             case .searched(.oldest, _, _): oldestEvent.receive(report, now: turn.now)
             case .searched, .listedRuns: administration.compactions.scheduled.receive(report, log)
             default:

@@ -121,8 +121,10 @@ package enum DirectoryChange: Equatable, Sendable {
     case backup(BackupChange)
     case invitation(InvitationChange)
     /// Bookkeeping: the leader's clock while the log's time is ahead of it, and nil once it has caught
-    /// up. From `LogRules.v8` on.
-    case setClock(Timestamp?)
+    /// up. From `LogRules.v8` on, and `movesSessions` from `LogRules.v9` on.
+    case setClock(Timestamp?, movesSessions: Bool = false)
+    /// Bookkeeping: replaces the list. From `LogRules.v9` on.
+    case setClockErrors([ClockError])
 
     package var needsSixthRules: Bool {
         switch self {
@@ -203,6 +205,8 @@ package enum DirectoryChange: Equatable, Sendable {
             let id = SubscriptionID(try cursor.integer(bytes))
             self = .changeSink(id, try SinkChange(&cursor, bytes))
         case 60: self = .monitor(try MonitorChange(&cursor, bytes))
+        case 80: self = .setClock(try cursor.optionalTime(bytes), movesSessions: true)
+        case 81: self = .setClockErrors(try ClockError.list(&cursor, bytes))
         case 90: self = .target(try TargetChange(&cursor, bytes))
         case 120, 121:
             let provider = kind == 120 ? try IdentityProvider(&cursor, bytes) : nil
@@ -255,9 +259,12 @@ package enum DirectoryChange: Equatable, Sendable {
         case .invitation(let change):
             bytes.append(126)
             change.append(to: &bytes)
-        case .setClock(let time):
-            bytes.append(34)
+        case .setClock(let time, let movesSessions):
+            bytes.append(movesSessions ? 80 : 34)
             bytes.append(optional: time)
+        case .setClockErrors(let errors):
+            bytes.append(81)
+            ClockError.append(errors, to: &bytes)
         default: appendRest(to: &bytes)
         }
     }

@@ -160,7 +160,7 @@ package struct DirectoryCommand: Equatable, Sendable {
     package var isBookkeeping: Bool {
         switch change {
         case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions),
-            .directory(.leases), .directory(.setClock):
+            .directory(.leases), .directory(.setClock), .directory(.setClockErrors):
             true
         default: false
         }

@@ -116,6 +116,9 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     /// Gateways report the posts that they refuse, and the directory sums them up.
     package var recordsRefusedPosts: Bool { self >= .v9 }
 
+    /// The log lists what wrong clocks have misdated, and sessions move with a step of the clock.
+    package var recordsClockErrors: Bool { self >= .v9 }
+
     /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
     package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {
         !recordsClock && milliseconds > 60_000

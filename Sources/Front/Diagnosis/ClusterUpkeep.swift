@@ -168,7 +168,7 @@ extension ClusterExamination {
             delaysWaits
             ? ". Until the upgrade is finished, monitors and alert rules may stay silent, mutes may "
                 + "not hold, sessions last too long, and no heartbeat is sent."
-            : ". If the clocks are right, wait."
+            : ". If the clocks are right, select events by sequence or by start time until then."
         findings.append(
             Finding(
                 .logAhead,
@@ -176,8 +176,10 @@ extension ClusterExamination {
                     "The log's time is \(DurationText.text(milliseconds: ahead)) ahead of \(clocks) clocks, because a "
                     + "leader's clock was ahead, or because the clocks are now behind.",
                 meaning:
-                    "If the clocks are behind, correct them: monitors miss the runs that lie over a day "
-                    + "ahead of them. New events get times in the future until the clocks have caught up. "
+                    "If the clocks are behind, correct them: the heartbeat stops, and beyond a day monitors "
+                    + "wait too. New events get times in the future until the clocks have caught up, and "
+                    + "periods of recording that begin or end among them are refused. Tokens whose end "
+                    + "the log's time has passed stay expired: create new ones. "
                     + "Compaction by age does not run while the gap exceeds 5 minutes, and other "
                     + "scheduled compactions may wait as long. No event is lost" + remedy,
                 command: daybook(delaysWaits ? "upgrade status" : "status")))

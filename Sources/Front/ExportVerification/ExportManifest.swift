@@ -1,4 +1,5 @@
 import Bytes
+import ExportFormat
 import JSON
 package import Records
 
@@ -14,15 +15,19 @@ package struct ExportManifest: Sendable {
     private var counts: [UInt8] = []
     private(set) var from: UInt64?
     private(set) var until: UInt64?
+    let madeAt: Timestamp
+    /// The periods that a wrong clock has misdated.
+    private(set) var misdated: [ClosedRange<Timestamp>] = []
 
     /// nil unless it has the members that a gateway writes, in their order. No gateway accepts a
     /// repeated parameter.
     package init?(_ bytes: [UInt8]) {
         var scanner = ManifestScanner(rest: bytes[...])
-        guard scanner.take("{\"made_at\":"), scanner.string().flatMap(RFC3339.timestamp) != nil,
+        guard scanner.take("{\"made_at\":"), let time = scanner.string().flatMap(RFC3339.timestamp),
             scanner.take(",\"made_by\":"), scanner.string() != nil,
             scanner.take(",\"version\":"), scanner.string() != nil, scanner.take(",\"request\":{")
         else { return nil }
+        madeAt = time
         while !scanner.take("}") {
             guard request.isEmpty || scanner.take(","), let name = scanner.string(),
                 scanner.take(":"), let value = scanner.string()
@@ -32,6 +37,10 @@ package struct ExportManifest: Sendable {
             guard earlier == nil || (name, earlier) == ("query_time", "") else { return nil }
         }
         counts = Array(scanner.rest)
+        guard let periods = MisdatedPeriods.periods(value(MisdatedPeriods.name) ?? "") else {
+            return nil
+        }
+        misdated = periods
         from = value("from").flatMap(Self.sequence)
         until = value("until").flatMap(Self.sequence)
         guard (from == nil) == (value("from") == nil), (until == nil) == (value("until") == nil)

@@ -16,6 +16,11 @@ package struct ProvenPeriod: Sendable {
     /// `lower` is nil if they begin with the log.
     private let lower: Timestamp?
     private let upper: Timestamp
+    /// Whether a wrong clock has misdated the first or the last line, so that it covers less time.
+    let isMisdated: Bool
+
+    /// No export waits this long for its events, so a later one is dated in the future.
+    private static let exportMicroseconds: Int = 600_000_000
 
     /// Throws if the request of the manifest cannot have led to these lines.
     init(_ tally: RunTally, _ manifest: ExportManifest, treeSize: UInt64) throws(ProofError) {
@@ -28,18 +33,51 @@ package struct ProvenPeriod: Sendable {
         sequences = first..<(run.upperBound - (hasAfter ? 1 : 0))
         before = endsBefore ? times.upperBound : tally.leadingTime
         after = hasAfter ? times.upperBound : nil
-        lower = first == 0 ? nil : before ?? times.lowerBound
-        upper = times.upperBound
+        let firstTime: Timestamp? = first == 0 ? nil : before ?? times.lowerBound
+        let misdated: [ClosedRange<Timestamp>] = Self.misdated(tally, manifest)
+        let start: Timestamp? = firstTime.map { Self.latest(for: $0, misdated) }
+        let end: Timestamp = Self.earliest(for: times.upperBound, misdated)
+        (lower, upper) = (start, end)
+        isMisdated = start != firstTime || end != times.upperBound
         endsWithCheckpoint = sequences.upperBound == treeSize
-        isBeginningProven = before != nil || run.lowerBound == manifest.from ?? 0
+        let reachesStart: Bool =
+            manifest.recordedSince.map { start ?? .absent <= $0.upperBound } ?? true
+        let reachesEnd: Bool = manifest.recordedUntil.map { end >= $0.lowerBound } ?? true
+        isBeginningProven = before != nil && reachesStart || run.lowerBound == manifest.from ?? 0
         // An older checkpoint must not pass for the end of a longer period.
         let namesEnd: Bool = manifest.until != nil || manifest.recordedUntil != nil
         isEndProven =
-            hasAfter || run.upperBound == manifest.until || endsWithCheckpoint && !namesEnd
+            hasAfter && reachesEnd || run.upperBound == manifest.until
+            || endsWithCheckpoint && !namesEnd
         guard run.lowerBound >= manifest.from ?? 0, run.upperBound <= manifest.until ?? .max,
             fits(since: manifest.recordedSince, first: tally.insideTimes?.lowerBound),
             fits(until: manifest.recordedUntil, last: tally.insideTimes?.upperBound)
         else { throw ProofError("the period in manifest.json is not that of its events") }
+    }
+
+    /// The manifest's periods. An older gateway names none, but its last line may lie in the future.
+    private static func misdated(_ tally: RunTally, _ manifest: ExportManifest)
+        -> [ClosedRange<Timestamp>]
+    {
+        guard let times = tally.times, manifest.misdated.isEmpty,
+            manifest.madeAt.microseconds(until: times.upperBound) > exportMicroseconds
+        else { return manifest.misdated }
+        let known: [Timestamp?] = [times.lowerBound, tally.insideTimes?.upperBound]
+        let last: Timestamp? = known.compactMap { $0 }.filter { $0 <= manifest.madeAt }.max()
+        return [(last ?? .absent)...Timestamp(microseconds: .max)]
+    }
+
+    /// The earliest and the latest moment at which an event with this time may have arrived.
+    private static func earliest(for time: Timestamp, _ misdated: [ClosedRange<Timestamp>])
+        -> Timestamp
+    {
+        misdated.filter { $0.contains(time) }.map(\.lowerBound).min() ?? time
+    }
+
+    private static func latest(for time: Timestamp, _ misdated: [ClosedRange<Timestamp>])
+        -> Timestamp
+    {
+        misdated.filter { $0.contains(time) }.map(\.upperBound).max() ?? time
     }
 
     /// Whether a run of nothing but `outside` lines ends before the period, and not after it.
@@ -74,7 +112,7 @@ package struct ProvenPeriod: Sendable {
 
     /// A human-readable description of the period.
     package var text: String {
-        if lower == upper { return sequencesText }
+        if lower ?? .absent >= upper { return sequencesText }
         let start: String = lower.map { "after \(RFC3339.text($0))" } ?? "since the log began"
         let times: String = "what was recorded \(start) and before \(RFC3339.text(upper))"
         return before == nil && after == nil ? "\(sequencesText), and so \(times)" : times

@@ -110,6 +110,9 @@ package struct Verdict {
         if let time = period.before { lines.append("the event before them: \(RFC3339.text(time))") }
         if let time = period.after { lines.append("the event after them: \(RFC3339.text(time))") }
         lines.append("covers: \(period.text)")
+        if period.isMisdated {
+            lines.append("a wrong clock has misdated events at its edge, so it covers less time")
+        }
         if period.endsWithCheckpoint {
             lines.append("the checkpoint ends here: later events are not covered")
         }

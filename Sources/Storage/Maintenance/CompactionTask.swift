@@ -26,6 +26,8 @@ package enum CompactionTask: Equatable, Sendable {
     case measure(run: LogIndex, through: LogIndex)
     /// Looks for the next audit event. Writes nothing.
     case findEvent(EventSearch)
+    /// Reads the next segment for errors of the clock. Writes nothing.
+    case readClocks(ClockHistory, tail: [SegmentDescriptor])
     /// Counts what a case hold covers. Writes nothing.
     case countCovered(CoverageCount)
     /// Lists what began and ended runs in the segment with this entry. Writes nothing.
@@ -70,6 +72,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     /// Something that the estimate depends on is damaged.
     case unplanned(ReadFailure)
     case searched(EventSearch.Purpose, from: Sequence, EventSearch.Result)
+    case readClocks(ClockHistory, isComplete: Bool)
     case countedCovered(CoverageCount.Result)
     /// In log order; nil if the segment, which begins at `firstIndex`, cannot be read.
     case listedRuns(around: LogIndex, firstIndex: LogIndex, [RunEntry]?)
@@ -83,7 +86,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     package var isOfQuestion: Bool {
         switch self {
         case .planning, .planned, .skipped, .unplanned, .lookedForUsers, .searched, .listedRuns,
-            .countedCovered, .measured:
+            .countedCovered, .measured, .readClocks:
             true
         default: false
         }
@@ -123,6 +126,7 @@ extension Maintainer {
             return .measured(run: run, try? DirectoryBytes(of: disk, through: last))
         case .findEvent(let search):
             return .searched(search.purpose, from: search.from, findEvent(search))
+        case .readClocks(let history, let tail): return readClocks(history, tail: tail)
         case .countCovered(let page): return .countedCovered(count(page))
         case .listRuns(let index, let tail): return listRuns(around: index, tail: tail)
         case .lookForUsers(let place, let version, let knownUsers, let marks):

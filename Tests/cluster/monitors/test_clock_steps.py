@@ -244,7 +244,7 @@ def test_a_short_time_behind_ends_no_session_and_raises_no_alert(start_cluster, 
     site.until_evaluated(runs[0])
     site.set_wrong(-YEAR, at_start=True)
     site.post(runs[1])
-    until(lambda: "monitors are not being evaluated" in site.cluster.log(), TIMEOUT, "the heartbeat stops")
+    until(lambda: "ahead of the clocks" in site.cluster.log(), TIMEOUT, "the heartbeat stops")
     site.step(YEAR)
     site.until_evaluated()
     assert set(site.news("control")) == {"opened"}
@@ -281,6 +281,52 @@ def test_a_long_time_behind_changes_no_date_of_an_incident_or_monitor(start_clus
     until(lambda: dates() != before, TIMEOUT, "the dates follow the clock")
     site.step(YEAR)
     until(lambda: dates() == before, TIMEOUT, "the dates return")
+
+
+def test_a_long_time_behind_keeps_incidents_and_sessions_and_stops_the_heartbeat(start_cluster, receiver):
+    flags = (*FLAGS, "--heartbeat", "ops", "--heartbeat-every-s", "1")
+    site = Site(start_cluster(serve=True, fake_clock=True, flags=flags), receiver)
+    site.watch("failing")
+    site.watch("meanwhile")
+    site.until_evaluated(site.row("failing", "failed"))
+    session, opened_at = site.log_in(), site.open_incidents()["failing"]["opened_at"]
+    site.set_wrong(-30 * DAY, at_start=True)
+    site.step(4 * MINUTE)
+    until(lambda: site.open_incidents()["failing"]["opened_at"] != opened_at, TIMEOUT, "the dates follow")
+    site.post(site.row("meanwhile", "failed", ago=-30 * DAY))
+    until(lambda: "ahead of the clocks" in site.cluster.log(), TIMEOUT, "the heartbeat stops")
+    assert site.admits(session)
+    site.step(30 * DAY)
+    until(lambda: site.news("meanwhile") == ["opened"], TIMEOUT, "the new failure is told")
+    assert site.news("failing") == ["opened"]
+    assert site.admits(session)
+
+
+@pytest.mark.parametrize("behind", [2 * HOUR, 30 * DAY])
+def test_what_has_expired_stays_expired(start_cluster, receiver, behind):
+    site = Site(start_cluster(serve=True, fake_clock=True, flags=FLAGS), receiver)
+    cluster = site.cluster
+
+    def token(life):
+        flags = ("--application", "planox2", "--permission", "events/replay", "--expires", life)
+        path = cluster.directory / uuid.uuid4().hex
+        cluster.run("token", "create", *flags, "--out", path)
+        return path.read_text().strip()
+
+    credentials, lasting = [site.log_in(), token("72h")], token("60d")
+    site.step(71 * HOUR + 30 * MINUTE)
+    site.until_evaluated()
+    site.step(HOUR)
+    assert not site.admits(credentials[1])
+    # No event shows that this time has come.
+    for at_start in (True, False):
+        site.set_wrong(-behind if at_start else -behind - HOUR, at_start)
+        if not at_start:
+            until(lambda: not site.admits(credentials[0]), TIMEOUT, "the leader notices the step")
+        assert [site.admits(credential) for credential in credentials] == [False, False]
+        assert [site.admits(credential) for credential in (lasting, token("1h"), site.log_in())] == [True] * 3
+    site.set_wrong(2 * behind + HOUR, at_start=True)
+    assert [site.admits(credential) for credential in (*credentials, lasting)] == [False, False, True]
 
 
 @pytest.mark.long_only

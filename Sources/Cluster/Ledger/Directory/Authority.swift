@@ -94,6 +94,7 @@ extension Directory {
     package func standing(of id: TokenID, at now: Timestamp) -> Standing {
         if let token = token(id) {
             guard token.revokedAt == nil else { return .unknown }
+            guard !hasLapsed(token) else { return .expired }
             return token.expiresAt.map { now < $0 } ?? true ? .usable : .expired
         }
         guard let session = session(id), user(session.user) != nil else { return .unknown }

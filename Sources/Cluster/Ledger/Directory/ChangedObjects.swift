@@ -50,7 +50,7 @@ struct ChangedObjects {
         // No credential is the author of these.
         case .createSession, .signIn, .useSessions, .useSubscriptions, .leases, .knowOwners,
             .unsetDateOrders,
-            .setClock:
+            .setClock, .setClockErrors:
             return []
         }
     }

@@ -12,7 +12,9 @@ package import Records
 ///    clock. The wait protects them from a host that boots with its clock behind.
 /// 3. When the clock has reached the log's time, the leader ends the readings. If it has jumped
 ///    there, it was the clock that was wrong. Then the moved times return, and waits that began
-///    meanwhile start again. Sessions and invitations stay shortened, which is the safe side.
+///    meanwhile start again. Invitations stay shortened, which is the safe side.
+///
+/// From rules 9 on, sessions move with the clock at steps 1 and 3, and so keep their age.
 ///
 /// Retention never uses a reading: it keeps its guard, and waits for the log's time.
 package struct ClockReading: Equatable, Sendable {
@@ -24,7 +26,7 @@ package struct ClockReading: Equatable, Sendable {
     package let since: Timestamp
     package let clock: Timestamp
     /// The time of the entry with this reading.
-    let logTime: Timestamp
+    package let logTime: Timestamp
     fileprivate var moved: MovedTimes = .init()
 
     package init(_ clock: Timestamp, at logTime: Timestamp, after previous: ClockReading?) {
@@ -82,9 +84,10 @@ extension Directory {
         min(logTime, clockReading?.since ?? logTime)
     }
 
-    mutating func setClock(_ clock: Timestamp?, at logTime: Timestamp) {
+    mutating func setClock(_ clock: Timestamp?, movesSessions: Bool, at logTime: Timestamp) {
         let previous = clockReading
         clockReading = clock.map { ClockReading($0, at: logTime, after: previous) }
+        if movesSessions { moveSessions(after: previous, at: logTime) }
         guard let previous else { return }
         if let clockReading {
             self.clockReading?.moved = previous.moved

@@ -51,6 +51,8 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var recordsReads = false
     /// nil unless the log's time is ahead of the clocks.
     package internal(set) var clockReading: ClockReading?
+    /// Oldest first; nil until a leader has recorded the list.
+    package internal(set) var clockErrors: [ClockError]?
     package internal(set) var version: UInt64 = 0
 
     package init() { indexApplications() }

@@ -24,6 +24,7 @@ extension Directory {
         try backups.readSection(&cursor, bytes)
         try invitations.readSection(&cursor, bytes)
         clockReading = try ClockReading(&cursor, bytes)
+        try readClockErrors(&cursor, bytes)
         try readDefaultTimes(&cursor, bytes)
         try refusals.readSection(&cursor, bytes)
         try cursor.finish()
@@ -47,6 +48,7 @@ extension Directory {
         backups.appendSection(to: &bytes)
         invitations.appendSection(to: &bytes)
         clockReading?.append(to: &bytes)
+        appendClockErrors(to: &bytes)
         appendDefaultTimes(to: &bytes)
         refusals.appendSection(to: &bytes)
         return bytes

@@ -41,7 +41,9 @@ extension Directory {
     private mutating func apply(_ change: DirectoryChange, at logTime: Timestamp) -> Bool {
         let time = clock(at: logTime)
         switch change {
-        case .setClock(let clock): setClock(clock, at: logTime)
+        case .setClock(let clock, let movesSessions):
+            setClock(clock, movesSessions: movesSessions, at: logTime)
+        case .setClockErrors(let errors): clockErrors = errors
         case .createUser(let row): return create(row, at: logTime)
         case .updateUser(let change): return update(change, at: logTime)
         case .registerClient(let change): return register(change, at: logTime)

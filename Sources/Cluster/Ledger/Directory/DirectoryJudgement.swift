@@ -237,7 +237,7 @@ extension Directory {
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
         case .mail, .knowOwners, .unsetDateOrders, .useSubscriptions, .leases, .invitation,
-            .setClock:
+            .setClock, .setClockErrors:
             throw .permission
         default: preconditionFailure("\(change) is judged elsewhere")
         }
@@ -365,7 +365,7 @@ extension DirectoryChange {
         case .pauseSink, .changeSink: ("sinks", "update")
         case .monitor(let change): change.permission
         case .createSubscription, .deleteSubscription, .resetSubscription: ("events", "subscribe")
-        case .useSubscriptions, .leases, .setClock: nil
+        case .useSubscriptions, .leases, .setClock, .setClockErrors: nil
         }
     }
 }

@@ -178,7 +178,7 @@ extension ReplicatedLog {
         switch change {
         case .useSessions, .mail(.reports), .mail(.owe), .mail(.erase), .mail(.heldBack),
             .mail(.eraseHosts), .knowOwners, .unsetDateOrders, .useSubscriptions, .leases,
-            .setClock:
+            .setClock, .setClockErrors:
             return .refused
         case .mail(.rules(let source)):
             return (try? MailRules(source))?.newerKind(than: ledger.rules.version) == nil

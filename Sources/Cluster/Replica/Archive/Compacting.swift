@@ -376,7 +376,7 @@ extension Archiver {
             compacting.isSweeping = false
             turn.hasNews = true
         case .lookedForUsers, .planning, .planned, .skipped, .unplanned, .searched, .listedRuns,
-            .countedCovered, .measured:
+            .countedCovered, .measured, .readClocks:
             preconditionFailure("\(report) is for the leader's questions")
         }
     }

@@ -29,6 +29,8 @@ extension Replica {
     /// comes back to life by a late report.
     mutating func proposeSessionUses(_ turn: inout Turn) {
         guard log.serves, !sessionUses.isEmpty else { return }
+        // Until a step of the clock is applied, an expired session may seem usable.
+        guard log.proposedReading?.since == log.ledger.directory.clockReading?.since else { return }
         let time = log.nextClock(turn)
         let uses = sessionUses.map { SessionUse(session: $0.key, usedAt: $0.value) }
             .filter { use in

@@ -2,9 +2,33 @@ import Ledger
 import Records
 import SegmentLog
 
-// The leader's side of `ClockReading`. While the log's time is right, it proposes nothing.
+// The leader's side of `ClockReading`. While the log's time is right, it proposes nothing but an entry
+// after a credential has expired.
+
+/// The next end of a token or session that the log's time has not passed.
+struct ExpiryWatch {
+    static let intervalMicroseconds: UInt = 1_000_000
+
+    var checkedAt: Timestamp = .absent
+    /// The directory's version for which `next` holds.
+    var version: UInt64?
+    var next: Timestamp?
+}
 
 extension ReplicatedLog {
+    /// Takes over the clock's state as a new leader finds it. False if a step of the clock has to be
+    /// applied before it serves, because credentials would be judged wrongly until then.
+    mutating func resumeClock(_ turn: inout Turn) -> Bool {
+        proposedReading = ledger.directory.clockReading
+        resumeClockErrors()
+        let reading = dueReading(turn)
+        guard reading?.since != proposedReading?.since,
+            ledger.directory.nextExpiry(after: .absent) != nil
+        else { return true }
+        propose(reading, &turn)
+        return false
+    }
+
     /// The time by which sessions, mail and leases will be applied in the next entry.
     func nextClock(_ turn: borrowing Turn) -> Timestamp {
         let logTime = nextTimestamp(turn)
@@ -28,6 +52,25 @@ extension ReplicatedLog {
         {
             propose(reading, &turn)
         }
+        reviewClockErrors(&turn)
+        recordExpiries(&turn)
+    }
+
+    /// Writes an entry once a credential has expired, so that a clock that is set back cannot revive it.
+    private mutating func recordExpiries(_ turn: inout Turn) {
+        let waited: UInt = expiryWatch.checkedAt.microseconds(until: turn.wall).magnitude
+        guard waited >= ExpiryWatch.intervalMicroseconds, ledger.rules.version.recordsClock,
+            let recorded = proposedReading?.clock ?? catalogue.lastHeader?.timestamp
+        else { return }
+        expiryWatch.checkedAt = turn.wall
+        let isRecorded: Bool = expiryWatch.next.map { $0 <= recorded } ?? false
+        if isRecorded || expiryWatch.version != ledger.directory.version {
+            expiryWatch.version = ledger.directory.version
+            expiryWatch.next = ledger.directory.nextExpiry(after: recorded)
+        }
+        if let next = expiryWatch.next, next <= cappedTime(turn.wall, now: turn.now) {
+            propose(.useSessions([]), &turn)
+        }
     }
 
     /// The reading that the next entry needs; nil if the log's time will do.
@@ -44,10 +87,15 @@ extension ReplicatedLog {
 
     private mutating func propose(_ reading: ClockReading?, _ turn: inout Turn) {
         closeBatch(&turn)
-        // The entry's own call of `recordClock` finds this reading current.
+        let previous: ClockReading? = proposedReading
+        if let reading { beginClockError(clock: reading.clock, &turn) }
         proposedReading = reading.map {
             ClockReading($0.clock, at: nextTimestamp(turn), after: proposedReading)
         }
-        propose(.setClock(reading?.clock), &turn)
+        // A clock that had been ahead seems to jump to the log's time only because time has passed.
+        let isStep: Bool = reading != nil || proposedErrors?.ongoing?.cause != .ahead
+        let movesSessions: Bool = isStep && ledger.rules.version.recordsClockErrors
+        proposeWithoutReading(.setClock(reading?.clock, movesSessions: movesSessions), &turn)
+        if reading == nil { endClockError(after: previous, &turn) }
     }
 }

@@ -43,11 +43,17 @@ extension ReplicatedLog {
     /// record.
     @discardableResult
     mutating func propose(_ change: DirectoryChange, _ turn: inout Turn) -> LogIndex {
+        recordClock(&turn)
+        return proposeWithoutReading(change, &turn)
+    }
+
+    /// The same for a change that needs no reading of the clock.
+    @discardableResult
+    mutating func proposeWithoutReading(_ change: DirectoryChange, _ turn: inout Turn) -> LogIndex {
         var body: [UInt8] = []
         DirectoryCommand(
             request: Identifier(high: 0, low: 0), author: TokenID(0), change: .directory(change)
         ).append(to: &body)
-        recordClock(&turn)
         return propose(.directory, body: body, &turn)
     }
 
@@ -131,8 +137,8 @@ extension ReplicatedLog {
                 || consensus.hasCommittedInTerm
                     && ledger.applied == consensus.lastPosition.index
         else { return }
+        guard resumeClock(&turn) else { return }
         serves = true
-        proposedReading = ledger.directory.clockReading
         turn.hasNews = true
         turn.notices.append(.serving(consensus.term))
     }

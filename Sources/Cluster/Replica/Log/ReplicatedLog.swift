@@ -81,6 +81,10 @@ struct ReplicatedLog {
     var batch = OpenBatch()
     /// The newest reading of the clock in the log, whether or not it is applied.
     var proposedReading: ClockReading?
+    /// The same for the clock's errors; nil until they are known.
+    var proposedErrors: [ClockError]?
+    var clockSurvey: ClockSurvey = .init()
+    var expiryWatch: ExpiryWatch = .init()
     /// The directory command that is in the log and not applied. What it ends or closes is so at once.
     /// `directory` is its result, if it can take access away.
     var openCommand: (index: LogIndex, change: DirectoryCommand.Change, directory: Directory?)?

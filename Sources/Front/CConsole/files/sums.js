@@ -93,7 +93,7 @@ function withoutBuckets(error) {
  */
 export async function count(query, { rows, isAll }, seconds, signal, since) {
   // Nothing newer matches than the first row: it need not be looked at.
-  const recorded = [`recorded_until:${new Date(Date.parse(rows[0].recorded_at) + 1).toISOString()}`, ...(since ? [`recorded_since:${since}`] : [])];
+  let recorded = [`recorded_until:${new Date(Date.parse(rows[0].recorded_at) + 1).toISOString()}`, ...(since ? [`recorded_since:${since}`] : [])];
   const request = (/** @type {object} */ more, /** @type {string[]} */ filters = []) => explainIfSlow(call("audit_events_fmp/counts", {
     ...bodyParameters({ ...query, filters: [...query.filters, ...recorded, ...filters] }), "page.seconds": seconds, ...more,
   }, signal), signal);
@@ -102,7 +102,12 @@ export async function count(query, { rows, isAll }, seconds, signal, since) {
   const starts = isAll ? rows.map((row) => Date.parse(row.start_time_utc)) : [NaN];
   const guess = span(query, Math.min(...starts), Math.max(...starts));
   const guessed = bucketSize(guess[1] - guess[0]);
-  const sums = await request({ ...grouping, ...bucketing(guessed) }).catch(withoutBuckets) ?? await request(grouping);
+  const sums = await request({ ...grouping, ...bucketing(guessed) }).catch((error) => {
+    // A wrong clock may have misdated the first row.
+    if (error.fault?.attr !== "recorded_until") throw error;
+    recorded = recorded.slice(1);
+    return request({ ...grouping, ...bucketing(guessed) });
+  }).catch(withoutBuckets) ?? await request(grouping);
   // Older releases have no empty buckets, and bars without them would hide the gaps.
   if (!sums.first_start_time) return { ...sums, bars: [], since };
   const [from, until] = span(query, Date.parse(sums.first_start_time), Date.parse(sums.last_start_time));

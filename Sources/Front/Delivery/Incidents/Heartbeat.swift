@@ -21,7 +21,7 @@ package struct Heartbeat: Sendable {
         package var hasMonitorProblem: Bool = false
         /// Whether messages fail to every recipient of Daybook's own problems, or without any, of monitors.
         package var reachesNobody: Bool = false
-        /// Whether the log's time is ahead, under rules that measure durations by it.
+        /// Whether the clock is behind, or the log's time is ahead under rules that measure durations by it.
         package var isMisdated: Bool = false
 
         package init() {}

@@ -46,10 +46,10 @@ package struct MonitorScheduler: Sendable {
         return moment.wall <= time.advanced(byMicroseconds: Self.currentMicroseconds)
     }
 
-    /// `logEnd`: the end of the log, or less.
+    /// `logEnd`: the end of the log, or less. `microsecondsBehind`: how far the clock seems to be behind.
     package mutating func advance(
         _ book: MonitorBook, _ environment: MonitorEnvironment, logEnd: Sequence, takesEvents: Bool,
-        at moment: Moment
+        microsecondsBehind: Int = 0, at moment: Moment
     ) {
         let record: LeaseRecord = book.leaseRecord
         let isHeld: Bool = record.until != .absent
@@ -63,13 +63,15 @@ package struct MonitorScheduler: Sendable {
         let isWanted: Bool = !book.monitors.isEmpty
         // The engine's deadlines, and its choice of recent runs, may come from a wrong clock.
         let isStale = engine?.isOutdated == true || outages.hasJumped
-        if transition != .unchanged || !isWanted || isStale { dropEngine() }
+        // Runs would seem to lie in the future, and their incidents would be withdrawn.
+        let hidesRuns: Bool = microsecondsBehind > HistoryWindow.aheadMicroseconds
+        if transition != .unchanged || !isWanted || isStale || hidesRuns { dropEngine() }
         guard isWanted else { return }
         if let request = current.request(rules: .v4, at: moment) { leaseRequests.append(request) }
-        guard current.isMine else { return }
+        guard current.isMine, !hidesRuns else { return }
         if engine == nil {
-            // The clock may be behind, and would hide the runs of these incidents. If it stays, the
-            // leader moves their times back within minutes.
+            // The leader may not have found yet that the clock is behind. If it had been ahead
+            // instead, the leader moves the times of these incidents back within minutes.
             let latest = HistoryWindow(now: moment.wall).plausibleStarts.upperBound
             let isDoubtful = book.incidents.open.contains { $0.openedAt > latest }
             if isDoubtful, environment.rules.recordsClock { return }

@@ -303,7 +303,9 @@ package struct GatewayCore {
     ) throws(Refusal) -> Credential {
         let token: [UInt8] = try Authenticator.token(head, bytes, for: route, parameters)
         var credential = try authenticator.identify(token, at: time, state)
-        if let expiry = credential.expiresAt, expiry <= time.wall { throw .tokenExpired(expiry) }
+        if let expiry = credential.expiresAt, expiry <= time.wall || credential.hasLapsed {
+            throw .tokenExpired(expiry)
+        }
         try Authorization.requireKind(credential, for: route)
         credentialID = credential.id
         if let source, !source.isExempt {

@@ -51,7 +51,7 @@ package struct ReadAudit {
         else { return plan }
         let asked =
             request.route.surface == .native && request.route.body != .parameters
-            ? request.query.json(without: "unique_id")
+            ? request.query.json(without: ["unique_id"])
             : Self.parameters(request.parameters.set, of: request.route, bytes)
         return .command(
             Self.command(

@@ -12,7 +12,7 @@ package struct HistoryWindow: Equatable, Sendable {
     /// Empty dates become the year 1 or 1970. So earlier starts than 1971 are taken for mistakes.
     private static let earliestStart: Timestamp = .init(microseconds: 365 * 86_400_000_000)
     /// So are starts further ahead of now than any wrong time zone can put them.
-    private static let aheadMicroseconds: Int = 26 * 3_600_000_000
+    package static let aheadMicroseconds: Int = 26 * 3_600_000_000
 
     package let now: Timestamp
     let microseconds: Int

@@ -62,7 +62,9 @@ final class MonitorWorker: BackgroundWork {
                 rules: loop.core.state.logRules),
             logEnd: loop.core.state.logEnd,
             takesEvents: loop.cluster.leader != nil
-                && !ClusterStatus.disksAreFull(loop.cluster.nodes), at: time)
+                && !ClusterStatus.disksAreFull(loop.cluster.nodes),
+            microsecondsBehind: loop.core.state.directory?.microsecondsBehind(at: time.wall) ?? 0,
+            at: time)
         if wasEvaluating != (scheduler.engine != nil) {
             loop.log.write(
                 .info, wasEvaluating ? "stopped evaluating monitors" : "evaluating monitors", [])

@@ -44,7 +44,9 @@ final class HeartbeatWorker: BackgroundWork {
             loop.features.monitors.trouble.problem != nil
             || AlertingStatus.loggedMonitorProblem(loop.core.state) != nil
         health.reachesNobody = loop.core.state.directory.map(Heartbeat.reachesNobody) ?? false
-        health.isMisdated = ClusterStatus.isMisdated(loop.cluster.nodes)
+        let behind: Int = loop.core.state.directory?.microsecondsBehind(at: ClusterClock.now) ?? 0
+        health.isMisdated =
+            behind > ClockError.leastMicroseconds || ClusterStatus.isMisdated(loop.cluster.nodes)
         let book: MonitorBook? = loop.core.state.directory?.monitors
         switch heartbeat?.advance(health, monitors: book, now: now) ?? .wait {
         case .wait: break

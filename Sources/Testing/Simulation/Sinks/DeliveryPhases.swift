@@ -15,8 +15,8 @@ extension Simulation {
     private static let settlingNanoseconds: UInt64 = 8_000_000_000
     /// Longer than a lease.
     private static let idleNanoseconds: UInt64 = LeaseTerm.sinkNanoseconds + 5_000_000_000
-    /// The most readings of its clock that an idle leader records while the log's time is ahead (`reviewClock`).
-    private static let idleClockReadingLimit: Int = 4
+    /// The most entries about its clock that an idle leader records while the log's time is ahead (`reviewClock`).
+    private static let idleClockReadingLimit: Int = 6
 
     func startDelivery() {
         let delivery = DeliveryRun(
@@ -89,8 +89,9 @@ extension Simulation {
         try delivery.log.add(entry, leaf: &leaf)
         if entry.header.kind == .directory, entry.header.recordCount == 0 {
             var cursor = ByteCursor(entry.header.bodyRange)
-            if case .directory(.setClock) = try DirectoryCommand(&cursor, entry.bytes.span).change {
-                delivery.clockReadingCount += 1
+            switch try DirectoryCommand(&cursor, entry.bytes.span).change {
+            case .directory(.setClock), .directory(.setClockErrors): delivery.clockReadingCount += 1
+            default: break
             }
         }
         for row in delivery.log.rows[delivery.check.events.count...] {

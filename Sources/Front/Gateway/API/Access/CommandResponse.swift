@@ -93,7 +93,7 @@ extension CommandAnswer {
         case (.changed, .directory(let change)):
             switch change {
             case .createUser, .updateUser, .registerClient, .createSession, .useSessions,
-                .useSubscriptions, .leases, .setClock:
+                .useSubscriptions, .leases, .setClock, .setClockErrors:
                 false
             default: true
             }

@@ -15,6 +15,8 @@ struct ExportRequest {
     /// The range to read and its output format. For a tar, `PeriodPlan` adjusts the range first.
     let replay: ReplayPlan
     let asOf: PastMoment?
+    /// They limit the time that a tar covers.
+    let clockErrors: [ClockError]
 
     /// A missing permission is reported before invalid parameters.
     init(_ request: Request, _ state: GatewayState) throws(Refusal) {
@@ -28,7 +30,8 @@ struct ExportRequest {
         if file.isTar { faults += Self.faults(ofFutureIn: filter, now: request.time.wall) }
         let requested: RequestedQuery? = Self.requireQuery(
             of: request, file, times, in: &filter, &faults)
-        asOf = AsOfParameter.moment(query.word("as_of"), now: request.time.wall, times, &faults)
+        let moment = AsOfParameter.moment(
+            query.word("as_of"), now: request.time.wall, times, &faults)
         let isComplete: Bool = query.flag("complete", &faults)
         let omitsNames: Bool = query.flag("omit_names", &faults)
         let hasClosingRow = Self.hasClosingRow(request, file, &faults)
@@ -40,6 +43,10 @@ struct ExportRequest {
             request.credential, to: isComplete ? .completeExport : .export(filter.resources), state)
         try access.limit(&filter)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
+        let recording = RecordingTimes(state, now: request.time.wall)
+        try recording.resolve(&filter)
+        asOf = try recording.resolve(moment)
+        clockErrors = recording.errors
 
         let slice = SliceRequest(
             from: from, until: until,

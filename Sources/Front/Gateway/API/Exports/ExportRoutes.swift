@@ -29,11 +29,19 @@ enum ExportRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         let export = try ExportRequest(request, state)
         let query: RequestedQuery? = export.replay.form.query
-        let details: [UInt8] = request.query.json(
-            without: "unique_id", queryTime: query?.isRelative == true ? query?.time : nil)
+        let queryTime: Timestamp? = query?.isRelative == true ? query?.time : nil
+        let details: [UInt8] = request.query.json(without: ["unique_id"], queryTime: queryTime)
+        // An end that means the present is none, while the log's time is ahead.
+        let hasLostEnd: Bool =
+            export.replay.slice.filter.recordedUntil == nil
+            && request.query.text("recorded_until") != nil
+        let misdated: String = MisdatedPeriods.text(export.clockErrors)
+        let stated: [UInt8] = request.query.json(
+            without: ["unique_id"] + (hasLostEnd ? ["recorded_until"] : []), queryTime: queryTime,
+            adding: misdated.isEmpty ? nil : (MisdatedPeriods.name, misdated))
         let origin = ProofArchive.Origin(
             version: state.settings.version, madeAt: request.time.wall,
-            madeBy: "\(request.credential.id)", request: details)
+            madeBy: "\(request.credential.id)", request: stated)
         let mayWait: Bool = PreferredWait.seconds(request.head, bytes) ?? 0 > 0
         let plan: RequestPlan =
             export.isTar

@@ -74,7 +74,8 @@ extension DirectoryCommand.Change {
         case .createToken, .addHold, .removeHold, .erase, .look, .directory(.createUser),
             .directory(.useSessions), .directory(.mail), .directory(.createSubscription),
             .directory(.useSubscriptions), .directory(.leases), .directory(.changeSink),
-            .directory(.monitor), .directory(.target), .directory(.setClock):
+            .directory(.monitor), .directory(.target), .directory(.setClock),
+            .directory(.setClockErrors):
             false
         default: true
         }

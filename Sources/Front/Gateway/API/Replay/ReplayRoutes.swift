@@ -66,6 +66,7 @@ enum ReplayRoutes {
         filter.wantsRemovals = query.flag("removals", &faults)
         form.fields = FieldsParameter.read(query, for: filter, &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
+        try RecordingTimes(state, now: resumedAt ?? request.time.wall).resolve(&filter)
         var slice = SliceRequest(
             from: from, until: until, form: includesRemoved ? .export : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)

@@ -51,9 +51,14 @@ struct StartParameter {
         case .time(let period):
             position = request.memo.start
             let isStale = request.query.knows("stale") && request.query.flag("stale", &errors)
-            if position == nil {
-                search = .readLog(TimeSearch(period.lowerBound, isStale: isStale))
-            }
+            guard position == nil else { break }
+            let recording = RecordingTimes(state, now: request.time.wall)
+            var found = TimeSearch(period.lowerBound, isStale: isStale)
+            found.startsAtEnd = recording.startsAtEnd(period.lowerBound)
+            do throws(Refusal) {
+                if !found.startsAtEnd { try recording.validate(period.lowerBound, in: "from") }
+                search = .readLog(found)
+            } catch { faults += error.faults }
         case nil:
             let detail =
                 "a sequence or a time, such as 2026-03-01: " + errors.map(\.detail).joined()
@@ -70,16 +75,19 @@ struct TimeSearch: BufferedReader {
     private var next: Sequence = .zero
     /// Set if events that were recorded since `time` have expired.
     private var horizon: ExpiryHorizon?
+    /// The time is the present, and the log's time is ahead of it.
+    var startsAtEnd: Bool = false
 
     init(_ time: Timestamp, isStale: Bool) { (self.time, self.isStale) = (time, isStale) }
 
     var firstQuestion: Query.Subject? { nil }
 
     private var ask: [ExchangeAction] {
-        [
+        let since: Timestamp = startsAtEnd ? RecordingTimes.endOfTime : time
+        return [
             .ask(
                 isStale ? .stale : .linearizable,
-                .slice(.firstRecord(from: next, recordedSince: time)))
+                .slice(.firstRecord(from: next, recordedSince: since)))
         ]
     }
 

@@ -53,12 +53,14 @@ enum ReportRoutes {
         let access = try EventAccess(request.credential, to: wanted.eventUse, state)
         try access.limit(&filter)
         try request.parameters.validateInDeclaredOrder()
+        let recording = RecordingTimes(state, now: request.time.wall)
+        try recording.resolve(&filter)
         let search = CountSearch(count)
         try BucketList.validateSize(of: search.aggregate, count)
         return SearchRun(
             search, filter, wanted, access, surface: .compatible,
             views: request.views(state), now: request.time.now
-        ).plan(asOf: wanted.asOf)
+        ).plan(asOf: try recording.resolve(wanted.asOf))
     }
 
     /// The volume counts every application's events, so the reader must reach them all.
@@ -81,9 +83,10 @@ enum ReportRoutes {
         }
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         let now: Timestamp = request.time.wall
-        let search = VolumeSearch(
+        var search = VolumeSearch(
             count: Int(count), since: filter.recordedSince,
             until: min(filter.recordedUntil ?? now, now))
+        try search.follow(RecordingTimes(state, now: now))
         return SearchRun(search, access, now: request.time.now)
     }
 }

@@ -21,6 +21,9 @@ struct VolumeSearch: SliceReport {
     private let until: Timestamp
     private var times: [Timestamp] = []
     private var from = Sequence.zero
+    private var recording: RecordingTimes?
+    /// Whether the last bucket reaches to the end of the log, whose time is ahead.
+    private var isOpenEnded: Bool = false
     private(set) var moments: [(time: Timestamp, sequence: Sequence)] = []
 
     /// `since`: nil for the log's beginning.
@@ -28,6 +31,12 @@ struct VolumeSearch: SliceReport {
         self.count = count
         self.until = until
         if let since { begin(since) }
+    }
+
+    /// Makes it refuse buckets that a wrong clock would falsify.
+    mutating func follow(_ recording: RecordingTimes) throws(Refusal) {
+        self.recording = recording
+        isOpenEnded = try recording.end(until, in: "recorded_until") == nil
     }
 
     private mutating func begin(_ since: Timestamp) {
@@ -45,6 +54,7 @@ struct VolumeSearch: SliceReport {
         var filter = EventFilter()
         filter.resources = .all
         if !times.isEmpty { filter.recordedSince = times[moments.count] }
+        if isOpenEnded, moments.count == count { filter.recordedSince = RecordingTimes.endOfTime }
         var slice = SliceRequest(
             from: from, until: nil, form: .moments, byteLimit: GatewayLimits.pageBytes,
             filter: filter)
@@ -63,7 +73,8 @@ struct VolumeSearch: SliceReport {
         }
     }
 
-    func response(to search: SearchRun, requestID _: String) -> Response {
+    func response(to search: SearchRun, requestID _: String) throws(Refusal) -> Response {
+        for time in times.dropLast() { try recording?.validate(time, in: "recorded_since") }
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.name("buckets", to: &body)

@@ -35,6 +35,13 @@ enum CaseHoldRoutes {
         try request.readBody(bytes)
         let caller = request.credential.application
         let hold = try readHold(&request.parameters, in: caller, state)
+        let recording = RecordingTimes(state, now: request.time.wall)
+        if let time = hold.scope.recordedSince {
+            try recording.validate(time, in: "recorded_since")
+        }
+        if let time = hold.scope.recordedUntil {
+            try recording.validate(time, in: "recorded_until")
+        }
         return .command(
             request.command(
                 .addCaseHold(hold), auditedAs: "case_holds/create",

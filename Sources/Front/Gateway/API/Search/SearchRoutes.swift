@@ -55,11 +55,13 @@ enum SearchRoutes {
         let position: SearchPosition? = wanted.after.flatMap(binding.position)
         validatePaging(wanted, from: position, sort: binding.sort, &request.parameters)
         try request.parameters.validateInDeclaredOrder()
+        let recording = RecordingTimes(state, now: now)
+        try recording.resolve(&filter)
         let search = SearchRun(
             filter, wanted, access, from: position, binding: binding, views: request.views(state),
             now: request.time.now)
         // A cursor carries the moment that the first page found.
-        return search.plan(asOf: position == nil ? wanted.asOf : nil)
+        return search.plan(asOf: position == nil ? try recording.resolve(wanted.asOf) : nil)
     }
 
     /// `position` is that of the request's cursor, if it has a valid one.

@@ -43,6 +43,15 @@ package struct SubscriptionFilter {
         query = RequestedQuery.storable(
             text, as: .query, stored: existing?.query, times,
             &request.parameters.faults)
+        if existing.map(isThat) != true {
+            let recording = RecordingTimes(state, now: request.time.wall)
+            let parsed = try? EventQuery(
+                parsing: query, now: nil, times: state.times(of: application))
+            do throws(Refusal) {
+                try recording.validate(plain.expression, in: "filters")
+                if let parsed { try recording.validate(parsed.expression, in: "q") }
+            } catch { request.parameters.faults += error.faults }
+        }
         let detail: String = "only after `daybook upgrade finish`"
         if plain.spoken > .v6, state.logRules < .v5 {
             request.parameters.fault(.filters, .notAllowed, "alerts_suppressed: \(detail)")

@@ -52,6 +52,7 @@ struct Authenticator {
         }
         var credential = Credential(authority, session: session, text: text)
         credential.expiresAt = directory.token(token.id)?.expiresAt
+        credential.hasLapsed = directory.token(token.id).map(directory.hasLapsed) ?? false
         checkedTokens.remember(text, credential)
         return credential
     }

@@ -16,6 +16,8 @@ package struct Credential: Equatable, Sendable {
     let writtenBy: [UInt8]
     /// A token's expiry. It is here because checked credentials are cached.
     var expiresAt: Timestamp?
+    /// Whether the log's time has passed that expiry.
+    var hasLapsed: Bool = false
 
     init(_ authority: Authority, session: SessionRow? = nil, text: [UInt8] = []) {
         self.authority = authority

@@ -59,19 +59,27 @@ struct NativeQuery {
 
     /// The query's parameters except `left`, as a JSON object. Those that the route ignores are
     /// left out, and so are the secrets of tokens. `queryTime` is added if the request has none.
-    func json(without left: String, queryTime: Timestamp? = nil) -> [UInt8] {
+    func json(
+        without left: [String], queryTime: Timestamp? = nil,
+        adding member: (name: String, value: String)? = nil
+    ) -> [UInt8] {
         var json: [UInt8] = []
         var object = JSONObjectWriter(to: &json)
         let known: [String] = route.query.filter { $0.place == .query }.map { "\($0.name)" }
         let addedTime = queryTime.flatMap { text("query_time") == nil ? $0 : nil }
         for parameter in query.parameters {
             let name = String(decoding: query.text[parameter.name], as: UTF8.self)
-            guard name != left, known.contains(name), name != "query_time" || addedTime == nil
+            guard !left.contains(name), known.contains(name),
+                name != "query_time" || addedTime == nil
             else { continue }
             object.name(name, to: &json)
             JSONWriter.append(query.text.span, in: parameter.value, to: &json)
         }
         if let addedTime { object.member("query_time", RFC3339.text(addedTime), to: &json) }
+        if let member {
+            object.name(member.name, to: &json)
+            JSONWriter.append(member.value, to: &json)
+        }
         object.close(to: &json)
         return TokenRedaction.redact(json)
     }
