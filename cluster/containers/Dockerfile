@@ -25,7 +25,6 @@ COPY --from=build /image/ /
 # Other hosts reach the container only by published ports. A file of settings overrides the defaults.
 ENV DAYBOOK_DEFAULT_DATA=/var/lib/daybook \
     DAYBOOK_DEFAULT_LISTEN=*:7400 \
-    DAYBOOK_DEFAULT_INSECURE_PLAIN_HTTP=true \
     DAYBOOK_ADDRESS_FILE=/run/daybook-serve/address \
     DAYBOOK_CONTAINER=true \
     SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt

@@ -25,6 +25,8 @@ package struct GatewayConfiguration: Sendable {
     /// HTTPS; nil for plain HTTP.
     package var web: TLSContext?
     package var plainClients: PlainClients = .nobody
+    /// The settings of this process that seem wrong.
+    package var settingFindings: [Finding] = []
     /// Set on a host that issues its own certificates.
     package var renewal: Locked<RenewalState>?
     /// How it hands mail over; nil where it leaves that to others.

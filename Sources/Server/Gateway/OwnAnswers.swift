@@ -69,6 +69,7 @@ extension GatewayServer {
         if showsAddresses { view.restartObstacles = loops.restartObstacles.withLock { $0 } }
         features.hosts.complete(&view, showsDetails: showsAddresses && tellsAccess)
         standing?.complete(&view, showsAddresses: showsAddresses)
+        if showsAddresses { view.setupFindings += configuration.settingFindings }
         if tellsAccess {
             view.alerting = AlertingStatus.view(
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })

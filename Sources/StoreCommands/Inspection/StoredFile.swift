@@ -57,7 +57,7 @@ package enum StoredFile: CaseIterable, Sendable {
     package static let joiningName: String = "joining"
     /// The mark of a listed host whose new cluster has yet to reach three voters.
     package static let newClusterName: String = "new-cluster"
-    /// The mark of a listed host that began empty, and so has no clients of plain HTTP.
+    /// The mark of a container or listed host that began empty, and so has no clients of plain HTTP.
     package static let httpsOnlyName: String = "https-only"
     /// The genesis while `serve` founds a store.
     package static let newGenesisName: String = "genesis.new"

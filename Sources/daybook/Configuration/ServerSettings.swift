@@ -1,5 +1,4 @@
 import CommandLine
-import Diagnosis
 import Gateway
 import Linux
 import Records
@@ -17,6 +16,7 @@ enum ServerSettings {
         for flag in server.flags where flag.isRequired && arguments.value(flag.name) == nil {
             found.append("--\(flag.name) is missing")
         }
+        check { try checkBeforeFounding(by: server.name, arguments) }
         if server.name != "gateway" {
             check { _ = try ServerCommands.replicaSettings(arguments) }
         }
@@ -29,7 +29,9 @@ enum ServerSettings {
             return found
         }
         check {
-            let files = try MemberFlags(arguments).configuredWeb
+            let files =
+                try server.name == "serve"
+                ? MemberFlags(arguments).configuredWeb : ServerCommands.webFiles(arguments)
             _ = try files.map { files throws(TLSFailure) in try TLSContext.web(files) }
         }
         check { _ = try ServerCommands.gatewaySettings(arguments) }
@@ -44,9 +46,9 @@ enum ServerSettings {
         return found
     }
 
-    /// Prints what the server ignores though it looks like a setting. It starts all the same.
+    /// Prints what the server ignores though it looks like a setting.
     static func warn(of server: String, _ arguments: Arguments) {
-        var warnings: [String] = unknownVariables(for: server)
+        var warnings: [String] = IgnoredSettings(of: server, arguments).warnings
         if let policy = arguments.value("compact-policy"), arguments.value("compact-every") == nil {
             warnings.append("--compact-policy \(policy) has no effect without --compact-every")
         }
@@ -55,26 +57,12 @@ enum ServerSettings {
         }
     }
 
-    /// A sentence for each DAYBOOK_ variable that no command reads. Values may be secrets.
-    private static func unknownVariables(for server: String) -> [String] {
-        let commands: [Command] = CommandTable.commands
-        let others: [String] =
-            [
-                "DAYBOOK_TOKEN", ServerCommands.defaultListenVariable, LocalServer.variable,
-                UnitChoice.variable, Installation.containerVariable, HostList.secretVariable,
-            ] + ImageDefaults.variables.values
-        let known: Set<String> = Set(commands.flatMap(\.flags).map(\.variable) + others)
-        let flags: [Flag] = commands.first { $0.name == server }?.flags ?? []
-        let prefix: String = "DAYBOOK_"
-        // Without the common prefix, which would make all short names look alike.
-        let names: [String] = flags.map { String($0.variable.dropFirst(prefix.count)) }
-        return Environment.variables(prefix: prefix).map(\.name).filter { !known.contains($0) }
-            .map { variable in
-                let name: String = variable.dropFirst(prefix.count).uppercased()
-                let nearest: String? = Spelling.nearest(to: name, among: names)
-                return "\(variable) is not a setting and is ignored"
-                    + (nearest.map { "; did you mean \(prefix)\($0)?" } ?? "")
-            }
+    /// Throws if this start would create a store, and a setting seems wrong.
+    static func checkBeforeFounding(by server: String, _ arguments: Arguments) throws {
+        let mayFound =
+            server == "serve" || arguments.value("founding") != nil
+        guard mayFound, let directory = arguments.value("data") else { return }
+        try IgnoredSettings(of: server, arguments).checkBeforeFounding(in: directory)
     }
 
     /// A gateway may name addresses alone.

@@ -137,9 +137,7 @@ struct HostJoin {
 
     /// A restore could take one of them for the newest backup.
     private func moveBackups(of cluster: Identifier) throws {
-        let file = try? SmallFile.read("\(HostFiles.directory)/backup.conf", limit: Self.inputBytes)
-        let directory =
-            ServiceSettings.variables(in: file ?? [])["BACKUP_DIRECTORY"] ?? "/var/backups/daybook"
+        let directory = HostBackups.timerDirectory
         do {
             let aside = try host.asService {
                 try UnusedBackups.moveAside(of: cluster, in: directory)

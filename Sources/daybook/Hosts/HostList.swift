@@ -75,6 +75,12 @@ struct HostList: Sendable {
         return values.compactMap { name, value in value.map { JoinArchive.digest(name, $0) } }
     }
 
+    /// The flag or variable that gives the secret; nil if none does.
+    static func secretSource(_ arguments: Arguments) -> String? {
+        if arguments.value("cluster-secret-file") != nil { return "--cluster-secret-file" }
+        return Environment.value(secretVariable)?.isEmpty == false ? secretVariable : nil
+    }
+
     private static func ownName(among names: [String], _ arguments: Arguments) throws -> String {
         let given = try arguments.value("host-name").map(InviterNames.one)
         let label = { (name: String) in name.prefix { $0 != "." } }

@@ -20,7 +20,7 @@ struct VacantVolume {
 
     private let list: HostList
     private let root: String
-    private let backups: String?
+    private let backups: HostBackups
     private let status: Locked<EnrolmentStatus>
     private let log: ServerLog = .init(source: "host")
     /// The key to which a fetch binds the invitation.
@@ -31,7 +31,7 @@ struct VacantVolume {
         _ list: HostList, _ arguments: Arguments, _ signals: Signals.Watch, _ local: LocalServer
     ) throws -> Bool {
         let root = try ServerCommands.required(arguments, "data")
-        let backups = arguments.value("backup-directory")
+        let backups = HostBackups(root: root, arguments)
         guard let volume = try state(of: root, backups: backups), volume.isVacant else {
             return SmallFile.exists("\(root)/\(StoredFile.newGenesisName)")
         }
@@ -48,7 +48,7 @@ struct VacantVolume {
     }
 
     /// nil if the directory has a store, or one that the start completes.
-    private static func state(of root: String, backups: String?) throws -> VolumeState? {
+    private static func state(of root: String, backups: HostBackups?) throws -> VolumeState? {
         func has(_ name: String) -> Bool { SmallFile.exists("\(root)/\(name)") }
         switch try StoreLayout(root) {
         case .found: return nil
@@ -57,15 +57,13 @@ struct VacantVolume {
             return has(StoredFile.genesisName) ? nil : .joining
         case .new:
             guard !has(StoredFile.newGenesisName) else { return nil }
-            guard let backups else { return .empty }
-            if case .new = try StoreLayout(backups) { return .empty }
-            return .emptyWithBackups(newest: NightlyBackup.newest(in: backups)?.createdAt ?? "")
+            guard let directory = try backups?.find() else { return .empty }
+            return .emptyWithBackups(newest: NightlyBackup.newest(in: directory)?.createdAt ?? "")
         }
     }
 
     private func serve(on listen: String, _ local: LocalServer) throws -> SimpleServer {
-        try SmallFile.createDirectory(root)
-        try SmallFile.writeDurably("\(root)/\(StoredFile.httpsOnlyName)", [])
+        try PlainHTTP.mark(root)
         let web = try throwawayCertificate()
         let server = try SimpleServer(
             listen: listen, names: AddressBook(), web: web, bodyLimit: EnrolmentRoute.bodyBytes)

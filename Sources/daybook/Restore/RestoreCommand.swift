@@ -89,6 +89,7 @@ enum RestoreCommand {
         let (restored, genesis) = try build(
             data, as: node, from: source, isRehearsal: isRehearsal, arguments)
         try targets.install(for: restored, from: source, owner: handover?.owner)
+        if replacement == nil, Installation.local.isContainer { try PlainHTTP.mark(root) }
         try handover?.perform()
         let aside = try replacement?.install(owner: handover?.owner)
         let keyPath = TargetKeyPath.standard(genesis: genesisPath)

@@ -116,9 +116,8 @@ final class StoreReplacement {
         for name in Self.companions where SmallFile.exists("\(staging)/\(name)") {
             try Links.rename("\(staging)/\(name)", to: "\(root)/\(name)")
         }
-        if aside == nil, hasMembers || Installation.local.hasHostList {
-            try SmallFile.writeDurably("\(root)/\(StoredFile.httpsOnlyName)", [])
-            try owner?.take(file: "\(root)/\(StoredFile.httpsOnlyName)")
+        if aside == nil, hasMembers || Installation.local.joinsByList {
+            try PlainHTTP.mark(root, owner: owner)
         }
         try Links.rename(staging, to: node)
         return aside

@@ -1,4 +1,5 @@
 import CommandLine
+import Diagnosis
 import Linux
 import Server
 
@@ -16,12 +17,18 @@ struct MemberFlags {
         ),
     ]
 
+    /// The name of a single container that is given none, as in the guide.
+    private static let containerName: String = "daybook"
+
     /// The host's name, and then the shared one; empty if the host does not certify itself.
     let names: [String]
+    /// Further names for the certificate, as far as its authority permits them.
+    let localNames: [String]
     let nodeListen: String?
     let hostList: HostList?
     /// The administrator's certificate for HTTPS.
     let configuredWeb: TLSFiles?
+    let plainHTTP: PlainHTTP
     let plainClients: GatewayConfiguration.PlainClients
 
     /// The name that clients are given. A host's certificate may list further ones.
@@ -31,23 +38,30 @@ struct MemberFlags {
 
     init(_ arguments: Arguments) throws {
         hostList = try HostList(arguments)
-        let own = hostList?.own ?? arguments.value("host-name")
-        names = [own, arguments.value("shared-name")].compactMap(\.self)
         nodeListen = hostList?.nodeListen ?? arguments.value("node-listen")
-        guard own != nil else {
-            guard names.isEmpty, nodeListen == nil else {
-                throw UsageError(
-                    "--shared-name and --node-listen need --host-name or --cluster-hosts")
-            }
-            configuredWeb = try TLSFlags.webFiles(
-                arguments, listen: ServerCommands.listenAddress(arguments))
+        let (given, shared) = (
+            hostList?.own ?? arguments.value("host-name"), arguments.value("shared-name")
+        )
+        guard given != nil || shared == nil && nodeListen == nil else {
+            throw UsageError("--shared-name and --node-listen need --host-name or --cluster-hosts")
+        }
+        if let nodeListen { _ = try SocketAddress.numeric(nodeListen) }
+        let (web, plain) = (try TLSFlags.files("tls", arguments), PlainHTTP(arguments))
+        (configuredWeb, plainHTTP) = (web, plain)
+        let isSingleContainer = Installation.local.isContainer && nodeListen == nil
+        let isMarked = arguments.value("data").map(PlainHTTP.isMarked) == true
+        let certifiesItself = isSingleContainer && web == nil && (plain == .refused || isMarked)
+        names = [given ?? (certifiesItself ? Self.containerName : nil), shared].compactMap(\.self)
+        localNames =
+            isSingleContainer
+            ? [Self.containerName] + HostList.localNames
+            : hostList == nil ? [] : HostList.localNames
+        guard !names.isEmpty else {
+            if plain != .inherited { _ = try ServerCommands.webFiles(arguments) }
             plainClients = .nobody
             return
         }
-        if let nodeListen { _ = try SocketAddress.numeric(nodeListen) }
-        configuredWeb = try TLSFlags.files("tls", arguments)
         // Those clients go on that had plain HTTP before the host got its name.
-        plainClients =
-            configuredWeb == nil && arguments.isSet("insecure-plain-http") ? .all : .loopback
+        plainClients = web == nil && plain != .refused ? .all : .loopback
     }
 }

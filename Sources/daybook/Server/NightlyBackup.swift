@@ -10,6 +10,8 @@ struct NightlyBackup: Sendable {
     static let flag: Flag = .value(
         "backup-directory", "DIR",
         "back up into DIR every night, and keep 14 backups or as many as DAYBOOK_KEEP says")
+    /// The variables that `serve` passes on to the backup, with their defaults.
+    static let defaults: [String: String] = ["DAYBOOK_KEEP": "14", "DAYBOOK_DEADLINE": "6h"]
 
     /// 04:30 in local time, and up to 15 minutes later so that the hosts do not begin at once.
     private let startSecond: Int = 16_200 + Int.random(in: 0..<900)
@@ -24,13 +26,13 @@ struct NightlyBackup: Sendable {
         guard let directory = arguments.value(Self.flag.name) else { return nil }
         (self.directory, root) = (directory, try ServerCommands.required(arguments, "data"))
         awaitsToken = arguments.value("cluster-hosts") != nil
-        variables = [
-            "DAYBOOK_KEEP": Environment.value("DAYBOOK_KEEP") ?? "14",
-            "DAYBOOK_DEADLINE": Environment.value("DAYBOOK_DEADLINE") ?? "6h",
+        var variables: [String: String] = [
             "DAYBOOK_HOST_NAME": arguments.value("host-name"),
             "DAYBOOK_CLUSTER_HOSTS": arguments.value("cluster-hosts"),
             BackupCommand.nightlyVariable: "true", LocalServer.variable: addressFile,
         ].compactMapValues(\.self)
+        for (name, value) in Self.defaults { variables[name] = Environment.value(name) ?? value }
+        self.variables = variables
     }
 
     /// The first backup of a cluster, and one that was missed, begin as soon as the cluster serves.

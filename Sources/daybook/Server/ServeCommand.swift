@@ -34,6 +34,7 @@ struct ServeCommand {
         directory = try ServerCommands.required(arguments, "data")
         let isMember = ["node-listen", "cluster-hosts"].contains { arguments.value($0) != nil }
         try UnitChoice.checkServe(directory, isMember: isMember)
+        try ServerSettings.checkBeforeFounding(by: "serve", arguments)
         flags = try MemberFlags(arguments)
         let certifiedNames = flags.configuredWeb == nil ? flags.names : []
         _ = try certifiedNames.flatMap(SetupHosts.names)
@@ -48,19 +49,24 @@ struct ServeCommand {
         let founds = try flags.hostList.map { [local] in
             try VacantVolume.fill($0, arguments, signals, local)
         }
-        store = try StartCheck.prepareServe(directory, isMember: isMember && founds != true)
+        store = try StartCheck.prepareServe(directory, isMember: isMember && founds != true) {
+            [directory, flags] in
+            try HostBackups(root: directory, arguments).checkBeforeFounding()
+            guard Installation.local.isContainer, flags.plainHTTP == .refused else { return }
+            try PlainHTTP.mark(directory)
+        }
         certificates = HostCertificates(data: directory)
         renewal = try CertificateRenewal(
             certificates, names: certifiedNames, node: isMember ? store.node : nil,
-            external: flags.configuredWeb, listed: flags.hostList?.names ?? [])
+            external: flags.configuredWeb, listed: flags.hostList?.names ?? [],
+            local: flags.localNames)
         admission = try flags.hostList.map { [directory, store, local] in
             try HostAdmission($0, root: directory, node: store.node, local: local)
         }
     }
 
     private var plainClients: GatewayConfiguration.PlainClients {
-        flags.plainClients == .all && flags.hostList != nil
-            && SmallFile.exists("\(directory)/\(StoredFile.httpsOnlyName)")
+        flags.plainClients == .all && flags.hostList != nil && PlainHTTP.isMarked(directory)
             ? .loopback : flags.plainClients
     }
 
@@ -117,6 +123,8 @@ struct ServeCommand {
         configuration.isRehearsal = file.isRehearsal
         configuration.fileSystem = FileSystemType.identity(of: store.path)
         configuration.plainClients = plainClients
+        configuration.settingFindings = IgnoredSettings(of: "serve", arguments)
+            .findings(on: flags.names.first ?? ThisHost.name)
         configuration.security = try security(certificates.gateway)
         configuration.renewal = renewal.state
         configuration.targetKey = try TargetKeyCommand.file(arguments, genesis: genesisPath)
@@ -151,7 +159,8 @@ struct ServeCommand {
         host.enrolment = admission?.status
         let check = SetupCheck(
             flags, data: directory, backups: arguments.value(NightlyBackup.flag.name),
-            takesPlainHTTP: plainClients == .all, renewal: renewal.state)
+            takesPlainHTTP: plainClients == .all,
+            listen: ServerCommands.listenAddress(arguments), renewal: renewal.state)
         host.setupFindings = { check.findings(in: $0) }
         host.setup.certificateFile = externalWeb?.certificate ?? ""
         host.setup.keyFile = externalWeb?.key ?? ""

@@ -8,6 +8,9 @@ enum ServerCommandTable {
             details: """
                 Only --data is needed. The first start creates DIR, and in it the file admin-token,
                 with which you log in. Other computers can connect only if you set --listen.
+
+                No store is created while this host has backups, a DAYBOOK_ variable is misspelt, or
+                a cluster's secret is set without its hosts. In a container, a new store serves HTTPS.
                 """,
             flags: [
                 .value("data", "DIR", "where events and settings are kept", isRequired: true),

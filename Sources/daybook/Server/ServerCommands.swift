@@ -84,6 +84,7 @@ enum ServerCommands {
         configuration.settings = try replicaSettings(arguments)
         configuration.security = try TLSFlags.security(arguments)
         let web = try TLSFlags.monitorFiles(arguments)
+        try ServerSettings.checkBeforeFounding(by: "node", arguments)
         try FirstStart.prepare(configuration.directory, arguments)
         configuration.settings.signer = try LogKeyFile.read(for: configuration.directory)
         _ = try Process.raiseDescriptorLimit()
@@ -163,7 +164,9 @@ enum ServerCommands {
         // In front of all else: the access log has a thread.
         let signals = try Signals.Watch()
         try UnitChoice.checkNodeOrGateway()
-        let configuration = try separateGateway(arguments)
+        var configuration = try separateGateway(arguments)
+        configuration.settingFindings = IgnoredSettings(of: "gateway", arguments)
+            .findings(on: ThisHost.name)
         let server = try GatewayServer(configuration)
         try signals.stop(server.stopper)
         let local = LocalServer()
@@ -217,7 +220,7 @@ enum ServerCommands {
             ?? (arguments.value("cluster-hosts") == nil ? defaultListenAddress : "*:7400")
     }
 
-    private static func webFiles(_ arguments: Arguments) throws -> TLSFiles? {
+    static func webFiles(_ arguments: Arguments) throws -> TLSFiles? {
         try TLSFlags.webFiles(arguments, listen: listenAddress(arguments))
     }
 

@@ -15,6 +15,7 @@ struct SetupCheck: Sendable {
     /// Logs the problems that last until a restart.
     init(
         _ flags: MemberFlags, data: String, backups: String?, takesPlainHTTP: Bool,
+        listen: String,
         renewal: Locked<RenewalState>
     ) {
         (host, list, self.renewal) = (flags.names.first ?? "this host", flags.hostList, renewal)
@@ -25,12 +26,18 @@ struct SetupCheck: Sendable {
             else { continue }
             fixed.append(SetupFindings.temporary(contents, in: path, kind: kind, on: host))
         }
+        let isInherited = flags.plainHTTP == .inherited
+        if isInherited, flags.names.isEmpty, flags.configuredWeb == nil,
+            !SocketAddress.isLoopback(listen)
+        {
+            fixed.append(SetupFindings.noHTTPS(on: host))
+        }
         let plain = takesPlainHTTP ? [SetupFindings.plainHTTP(on: host)] : []
         for finding in fixed + plain {
             ServerLog.announce("daybook: warning: \(finding.problem) \(finding.meaning)\n")
         }
-        // Without a list, the administrator has asked for plain HTTP beside HTTPS.
-        if list != nil { fixed += plain }
+        // Otherwise the administrator has asked for plain HTTP beside HTTPS.
+        if list != nil || isInherited { fixed += plain }
     }
 
     /// A listed name that is no member's may be a typing error, which the authority must not get.

@@ -10,9 +10,10 @@ import StoreCommands
 enum StartCheck {
     /// Returns the directory of the log, which is founded if `root` is new, and the number of its node.
     /// A member never founds: its disk is lost, and a new cluster would take its clients' events.
-    static func prepareServe(_ root: String, isMember: Bool) throws -> (
-        path: String, node: NodeID
-    ) {
+    /// `beforeFounding` may refuse, or write files that the store must never be without.
+    static func prepareServe(
+        _ root: String, isMember: Bool, beforeFounding: () throws -> Void
+    ) throws -> (path: String, node: NodeID) {
         let (joining, genesis) = (
             "\(root)/\(StoredFile.joiningName)", "\(root)/\(StoredFile.genesisName)"
         )
@@ -27,6 +28,7 @@ enum StartCheck {
                 "only a start without --node-listen creates a new store. "
                     + StoreProblem.memberWithoutLog(root).text)
         case .new:
+            try beforeFounding()
             let data = try found(in: root)
             announce("created a new, empty store in \(root)")
             return (data, Founding.singleMember.id)

@@ -9,12 +9,17 @@ import Server
 final class CertificateRenewal: Sendable {
     /// The time between two looks. The wall clock counts, so one that is set causes a look at once.
     private static let periodMicroseconds: Int64 = 60_000_000
+    /// The authority of a single container permits this name and its siblings, so that clients keep
+    /// their `ca.pem` when it grows by the shipped `compose.yaml`.
+    private static let firstComposeHost: String = "db1"
 
     let state: Locked<RenewalState> = .init(RenewalState())
     private let certificates: HostCertificates
     private let names: [String]
     /// The hosts of `--cluster-hosts`, which a new authority covers.
     private let listed: [String]
+    /// Further names, which are left out silently if the authority does not permit them.
+    private let local: [String]
     private let node: NodeID?
     /// The administrator's certificate, which is only checked.
     private let external: TLSFiles?
@@ -25,15 +30,17 @@ final class CertificateRenewal: Sendable {
     /// `node`. Fails only if a certificate is still missing, so a full disk does not prevent a start.
     init(
         _ certificates: HostCertificates, names: [String], node: NodeID?, external: TLSFiles? = nil,
-        listed: [String] = []
+        listed: [String] = [], local: [String] = []
     ) throws {
         // At a terminal, loading a key may ask for its passphrase.
         self.external = StandardStream.input.isTerminal ? nil : external
         self.certificates = certificates
         self.names = try names.flatMap(SetupHosts.names)
-        (self.node, self.listed) = (node, listed)
-        if !listed.isEmpty {
-            try certificates.createAuthorities(for: listed + self.names + HostList.localNames)
+        (self.node, self.listed, self.local) = (node, listed, local)
+        let isFirst = !names.isEmpty && !SmallFile.exists(certificates.web.certificate)
+        if !listed.isEmpty || !local.isEmpty && isFirst {
+            let hosts = listed.isEmpty ? [Self.firstComposeHost] : listed
+            try certificates.createAuthorities(for: hosts + self.names + local)
         }
         look()
         for (file, error) in state.withLock({ $0.errors }).sorted(by: <)
@@ -87,10 +94,10 @@ final class CertificateRenewal: Sendable {
         return loaded.withLock { exchange(&$0, with: contents) } != contents
     }
 
-    /// A listed host leaves out the names that its authority does not permit.
+    /// A listed host or single container leaves out the names that its authority does not permit.
     private func renewWeb(_ next: inout RenewalState) throws -> Bool {
-        guard !listed.isEmpty else { return try certificates.renewWeb(names: names) }
-        let local = HostList.localNames.filter { !names.contains($0) }
+        guard !local.isEmpty else { return try certificates.renewWeb(names: names) }
+        let local = self.local.filter { !names.contains($0) }
         let refused = try certificates.refusedNames(
             among: names + listed.filter { !names.contains($0) } + local)
         let permitted = (names + local).filter { !refused.contains($0) }

@@ -118,7 +118,7 @@ class TestSingleContainerOfTheLastRelease:
         eventually(lambda: compose.run(create, code=None).returncode == 0, "0.6.0 makes a token")
         compose.until_acknowledged(plain_post("old"))
         before = compose.run(f"docker exec daybook daybook replay --from 0 {ADMINISTRATOR}").rows
-        compose.run("docker stop daybook && docker rm daybook\n" + guide("docker run", "installing"))
+        compose.run("docker stop daybook && docker rm daybook\n" + guide("docker run -d", "installing"))
         compose.until_acknowledged(plain_post("new"))
         after = compose.run("docker exec daybook daybook replay --from 0").rows
         assert names(after) == ["old", "new"] and after[0] == before[0]

@@ -12,16 +12,17 @@ from support.program import daybook
 pytestmark = pytest.mark.long_only
 
 HOSTS = ("n1", "n2", "n3")
+READY = "https://localhost:7400/health/ready"
 
 
 def until_succeeds(engine, script):
     eventually(lambda: engine.succeeds(script), script)
 
 
-@pytest.mark.parametrize("is_https", [False, True], ids=["http", "https"])
-def test_the_guides_container_is_healthy_makes_tokens_and_backs_up(engine, scratch, is_https):
-    start = guide("docker run", "installing")
-    if is_https:
+@pytest.mark.parametrize("is_given", [False, True], ids=["own_certificate", "given_certificate"])
+def test_the_guides_container_is_healthy_makes_tokens_and_backs_up(engine, scratch, is_given):
+    start = guide("docker run -d", "installing")
+    if is_given:
         authority = Certificate.make(scratch, "authority")
         web = Certificate.make(scratch, "web", authority, "DNS:audit.example.com")
         os.chown(web.key, 7400, 7400)
@@ -30,8 +31,9 @@ def test_the_guides_container_is_healthy_makes_tokens_and_backs_up(engine, scrat
         start = replaced(start, {" -d ": f" -d {mounts} {variables} "})
     engine.run(start)
     until_succeeds(engine, "docker exec daybook daybook health")
-    engine.run(guide("docker exec", "installing"))
+    engine.run(guide("token create", "installing"))
     until_succeeds(engine, "docker exec daybook daybook verify /var/backups/daybook")
+    assert "expects HTTPS" in engine.run("curl -sS http://127.0.0.1:7400/health/ready").stdout
 
 
 def test_a_mounted_certificate_is_reloaded_when_its_file_changes(engine, scratch):
@@ -52,7 +54,7 @@ def test_a_mounted_certificate_is_reloaded_when_its_file_changes(engine, scratch
 def test_it_serves_although_it_cannot_publish_its_address(engine, scratch, options):
     engine.run(f"install -d -o 1000 -g 1000 {scratch}/data")
     engine.run(f"docker run -d {options} -p 127.0.0.1:7400:7400 -v {scratch}/data:/var/lib/daybook {IMAGE}")
-    until_succeeds(engine, "curl -fsS http://127.0.0.1:7400/health/ready")
+    until_succeeds(engine, f"curl -fsS --cacert {scratch}/data/tls/ca.pem {READY}")
 
 
 class TestDirectoryOfAnotherOwner:

@@ -189,8 +189,9 @@ def test_backups_run_every_night_and_prevent_a_second_founding(hosts, scratch):
 
 
 def test_a_single_server_grows_and_keeps_its_plain_clients(hosts):
-    image = {"DAYBOOK_DEFAULT_INSECURE_PLAIN_HTTP": "true", "DAYBOOK_CONTAINER": "true"}
-    hosts.start(2, DAYBOOK_CLUSTER_HOSTS=None, DAYBOOK_CLUSTER_SECRET=None, DAYBOOK_HOST_NAME=None, **image)
+    image = {"DAYBOOK_CONTAINER": "true"}
+    # A store without HTTPS, as earlier images founded it.
+    hosts.start(2, DAYBOOK_CLUSTER_HOSTS=None, DAYBOOK_HOST_NAME=None)
     until(lambda: hosts.status(2).get("serves"), SECONDS, "the single server runs")
     hosts.token = hosts.run(2, "token", "create", "--application", "planox2").stdout.strip()
     hosts.kill(2)
@@ -270,7 +271,7 @@ def test_a_restore_onto_a_new_volume_takes_no_plain_http(hosts):
     hosts.kill(1)
     members = f"1={name(2)}:{hosts.port + 1}"
     daybook("restore", hosts.backups(1), "--data", hosts.data(2), "--replace", "--members", members)
-    hosts.start(2, DAYBOOK_DEFAULT_INSECURE_PLAIN_HTTP="true")
+    hosts.start(2, DAYBOOK_INSECURE_PLAIN_HTTP="true")
     hosts.until_finding(2, "host-not-joined")
     assert "https-incomplete" not in json.dumps(hosts.status(2))
 
@@ -313,14 +314,6 @@ def test_the_image_sets_only_defaults(scratch, variables, file, has_store, expec
     environment["DAYBOOK_DEFAULT_DATA"] = str(scratch / "default")
     shown = daybook("config", "node", "--config", scratch / "node.conf", environment=environment)
     assert str(scratch / expected) in shown.stdout
-
-
-def test_an_empty_variable_takes_the_default_of_plain_http_away(scratch):
-    image = {"DAYBOOK_DEFAULT_INSECURE_PLAIN_HTTP": "true", "DAYBOOK_DEFAULT_LISTEN": "*:7400"}
-    daybook("config", "serve", "--data", scratch, environment=image)
-    daybook(
-        "config", "serve", "--data", scratch, environment=image | {"DAYBOOK_INSECURE_PLAIN_HTTP": ""}, code=2
-    )
 
 
 @pytest.mark.parametrize("has_store", [False, True])

@@ -236,6 +236,20 @@ def lost_host(site, directory, starts_first):
     assert set(older) < set(site.dated_backups(directory))
 
 
+def lost_store(site):
+    site.install()
+    move_to_another_disk(site)
+    site.host.run(f"""systemctl stop daybook-serve
+        rm -r /var/lib/daybook {DEFAULT_DIRECTORY}
+        if systemctl start daybook-serve; then exit 1; fi""")
+    refusal = f"journalctl -u daybook-serve | grep '{ON_DISK} has backups'"
+    site.host.until_done(refusal)
+    site.host.run(re.search("`(daybook restore .*?)`", site.host.run(refusal))[1])
+    # systemd keeps trying.
+    site.until_ready()
+    assert "backup" in site.daybook("token list")
+
+
 def lost_host_with_uploads(site, starts_first):
     def install_rclone():
         shutil.copy(shutil.which("rclone", path=minio.PATH), site.host.path("/usr/bin"))
@@ -264,6 +278,7 @@ WAITING = {f"{fault.__name__}_disk": partial(failing_disk, fault=fault) for faul
 WORKING = {
     "new_installation": new_installation,
     "restore_without_tokens_and_growth": restore_without_tokens_and_growth,
+    "lost_store": lost_store,
     "lost_host_from_a_disk": partial(lost_host, directory=ON_DISK, starts_first=False),
     "lost_host_from_a_copy_after_a_start": partial(lost_host, directory=DEFAULT_DIRECTORY, starts_first=True),
     "lost_host_from_s3_after_a_start": partial(lost_host_with_uploads, starts_first=True),

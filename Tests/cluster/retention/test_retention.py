@@ -266,9 +266,7 @@ def test_the_status_shows_the_policy_and_the_oldest_event(cluster):
 
 def test_a_misspelt_variable_is_named_without_its_value(start_cluster):
     variables = {"DAYBOOK_COMPACT_EVERYY": "secret", "DAYBOOK_COMPACT_POLICY": "newer-than:9"}
-    log = start_cluster(
-        serve=True, environment=variables | {"DAYBOOK_TOKEN": "t", "DAYBOOK_JSON": "false"}
-    ).log()
+    log = start_cluster(environment=variables | {"DAYBOOK_TOKEN": "t", "DAYBOOK_JSON": "false"}).log()
     assert "EVERYY is not a setting and is ignored; did you mean DAYBOOK_COMPACT_EVERY?" in log, log
     assert "--compact-policy newer-than:9 has no effect without --compact-every" in log, log
     assert "secret" not in log and "_TOKEN" not in log and "_JSON" not in log, log

@@ -49,7 +49,7 @@ class ListedHosts:
         return {"DAYBOOK_ADDRESS_FILE": str(self.directory / f"address-{host}")}
 
     def spawn(self, host, **changes):
-        """`changes` are variables; None removes one."""
+        """`changes` are variables; None removes one. The secret goes with the list."""
         variables = self.variables(host) | {
             "DAYBOOK_DATA": str(self.data(host)),
             "DAYBOOK_LISTEN": f"{name(host)}:{self.port}",
@@ -57,6 +57,8 @@ class ListedHosts:
             "DAYBOOK_CLUSTER_HOSTS": names(1, 2, 3),
             "DAYBOOK_CLUSTER_SECRET": SECRET,
         }
+        if changes.get("DAYBOOK_CLUSTER_HOSTS", "") is None:
+            del variables["DAYBOOK_CLUSTER_SECRET"]
         log = self.directory / "logs" / f"host-{host}.log"
         self.processes[host] = Daybook("serve", environment=variables | changes, log=log)
         return self.processes[host]

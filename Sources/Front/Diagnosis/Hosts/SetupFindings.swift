@@ -53,6 +53,27 @@ package enum SetupFindings {
             command: "")
     }
 
+    /// For a container whose store was founded without HTTPS.
+    package static func noHTTPS(on host: String) -> Finding {
+        Finding(
+            .httpsIncomplete, subject: host,
+            problem: "This container takes plain HTTP, because its store began without HTTPS.",
+            meaning:
+                "Tokens and events can be read on the network. For HTTPS, restart it with "
+                + "DAYBOOK_INSECURE_PLAIN_HTTP=false, and give clients https:// and the output of "
+                + "`daybook tls show-ca`. If only a proxy or this machine reaches the port, set that "
+                + "variable to true.",
+            command: "")
+    }
+
+    /// `problem` is a sentence about the variable or flag `name`.
+    package static func ignored(_ name: String, problem: String, on host: String) -> Finding {
+        Finding(
+            .settingDoubtful, subject: "\(name) on \(host)", problem: problem,
+            meaning: "The server on \(host) runs without that setting. Correct or remove it, and "
+                + "restart the server.", command: "")
+    }
+
     package static func refusedNames(_ names: [String], on host: String, directory: String)
         -> Finding
     {
