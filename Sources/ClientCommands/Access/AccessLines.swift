@@ -21,4 +21,21 @@ enum AccessLines {
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
     }
+
+    /// The access that finishing the upgrade takes away, from a status before it.
+    static func withdrawals(_ status: ClusterView, isDone: Bool) -> String {
+        var lines: [String] = []
+        if let tokens = status.access?.tokensEndingAtUpgrade {
+            lines.append(
+                "Finishing \(isDone ? "has ended" : "ends") these administrator's tokens, whose "
+                    + "makers have lost that right:")
+            lines += tokens.first.map { "- " + $0 }
+        }
+        if let roles = status.access?.rolesNarrowingAtUpgrade {
+            lines.append(
+                "Finishing \(isDone ? "has limited" : "limits") these roles to reading the user's "
+                    + "own events: \(roles.first.joined(separator: ", ")).")
+        }
+        return lines.map { Printable.text($0) + "\n" }.joined()
+    }
 }

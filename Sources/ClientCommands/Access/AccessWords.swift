@@ -9,11 +9,14 @@ struct AccessWords {
 
     /// `level` is nil for a role that is neither viewer, editor nor administrator.
     private var roles: [(application: String, slug: String, level: String?)] = []
+    /// The slugs of roles that a record does not give in some application.
+    private var assignedOnly: Set<String> = []
 
     init(_ arguments: Arguments) {
         // If the caller may not list roles, the output shows role names instead of access levels.
         try? DirectoryCall.pages("roles", arguments) { page, rows in
             for row in rows {
+                if page.isTrue("assigned_only", row) { assignedOnly.insert(page.text("slug", row)) }
                 roles.append(
                     (
                         page.text("application", row), page.text("slug", row),
@@ -64,6 +67,7 @@ struct AccessWords {
 
     /// A record gives the role of its name wherever there is one.
     private func text(record: String) -> String {
+        if assignedOnly.contains(record) { return "\(record) where records give that role" }
         let levels: [String?] = roles.filter { $0.slug == record }.map(\.level)
         let isEverywhere: Bool = levels.count == Set(roles.map(\.application)).count
         guard isEverywhere, !levels.contains(nil), let level = levels.first ?? nil else {

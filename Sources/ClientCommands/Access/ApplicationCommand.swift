@@ -10,7 +10,8 @@ package enum ApplicationCommand {
             summary: "create an application and its initial roles",
             details: """
                 The roles reach only the application's own events, and get no permission that you
-                lack.
+                lack. Nobody has them until they are assigned. But client, employee or liaison, if
+                --roles names them, also go to every user with the record of that name.
                 """,
             flags: Flag.connection + [
                 name,
@@ -67,11 +68,7 @@ package enum ApplicationCommand {
     }
 
     private static func change(_ action: String, _ arguments: Arguments) throws -> ExitCode {
-        let code = try AccessChanges.change("applications", action, body(arguments), arguments)
-        if action == "create", !arguments.isSet("json"), arguments.value("roles") == nil {
-            Warnings.print(WideningLines.ofRecords)
-        }
-        return code
+        try AccessChanges.change("applications", action, body(arguments), arguments)
     }
 
     static func body(_ arguments: Arguments) -> [UInt8] {

@@ -74,7 +74,7 @@ package enum CanCommand {
         let root = answer.document.root
         let registration =
             answer.isTrue("may_register", root)
-            ? "The user may still register as a client, which gives the role client in every application.\n"
+            ? "The user may still register as a client, which gives the role client wherever records do.\n"
             : ""
         guard texts.isEmpty else { return texts.joined(separator: "\n") + registration }
         return Printable.text("user \(answer.text("email", root)) has no role in any application")

@@ -2,10 +2,10 @@ import CommandLine
 import JSON
 import Linux
 
-/// The tokens that a user made who was deleted or got another access. The response lists them as `active_tokens`.
+/// The tokens that still work after their maker was deleted or got another access. The response lists them as `active_tokens`.
 enum RemainingTokens {
     static let flag: Flag = .toggle(
-        "revoke-tokens", "also revoke the tokens that the user made")
+        "revoke-tokens", "also revoke the applications' tokens that the user made")
 
     /// Lists them, and revokes them or says how to.
     static func settle(_ answer: JSONAnswer, _ arguments: Arguments) throws {

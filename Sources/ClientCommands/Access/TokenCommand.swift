@@ -47,7 +47,10 @@ package enum TokenCommand {
         Command(
             words: ["token", "delete"], aliases: ["revoke"], operands: "ID|NAME", operandCount: 1,
             summary: "revoke a token permanently",
-            details: "The token stays in `daybook token list`, marked as revoked.",
+            details: """
+                The token stays in `daybook token list`, marked as revoked. Tokens that were made with
+                it go on working, and are listed.
+                """,
             flags: Flag.connection,
             examples: [
                 "daybook token delete imports",

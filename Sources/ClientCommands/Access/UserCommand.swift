@@ -41,7 +41,8 @@ package enum UserCommand {
             details: """
                 Only what you name changes. --access replaces the access that the user was given here, in all
                 applications. Roles from single sign-on stay, and are named. --access none ends all access and
-                blocks logins. Tokens that the user made are listed, and go on working without --revoke-tokens.
+                blocks logins. Administrator's tokens that the user made end with the user's right to them.
+                Applications' tokens are listed, and go on working without --revoke-tokens.
                 A new password logs the user out everywhere, and ends their use of single sign-on.
                 """,
             flags: Flag.connection + [
@@ -60,14 +61,15 @@ package enum UserCommand {
             ], isDestructive: { _ in true }, run: update),
         Command(
             words: ["user", "delete"], operands: "ID|EMAIL|NAME", operandCount: 1,
-            summary: "delete a user and end their sessions",
+            summary: "delete a user, and end their sessions and administrator's tokens",
             details: """
                 If somebody has left, suspend them instead, which keeps their name in the history:
-                `daybook user update EMAIL --access none --revoke-tokens`. Delete to forget a person.
+                `daybook user update EMAIL --access none`. Delete to forget a person.
                 With single sign-on, their next sign-in creates the user again if a group gives a role.
                 The e-mail address, names, phone number, company and password are removed from the
                 files of all nodes soon after, and so are the client addresses in the user's records.
-                Tokens that the user made are listed, and go on working without --revoke-tokens.
+                Administrator's tokens that the user made end. Applications' tokens are listed, and go on
+                working without --revoke-tokens.
                 """,
             flags: Flag.connection + [.waitForNodes, RemainingTokens.flag, .json],
             examples: [
@@ -89,7 +91,7 @@ package enum UserCommand {
         .value("phone", "NUMBER", "telephone number"), .value("company", "NAME", "company"),
         .repeated(
             "record", "KIND",
-            "instead of --access, give a built-in role in every application: liaison (reads), client (records), "
+            "instead of --access, give a role in each application that admits records: liaison (reads), client (records), "
                 + "employee (does both and corrects), or none; may be repeated"),
         .repeated(
             "role", "APP/ROLE", "replaces the assigned roles; none removes all; may be repeated"),

@@ -3,8 +3,8 @@ import JSON
 /// Says who gains what by a new application, or by a new or changed role.
 enum WideningLines {
     static let ofRecords: String =
-        "note: a user's record (client, employee or liaison) gives the role of that name in every application that has "
-        + "one. To limit a user to one application: daybook user update EMAIL --access LEVEL --application SLUG"
+        "note: a user's record (client, employee or liaison) gives the role of that name in the built-in applications, "
+        + "and in others that admit records. To limit a user to one application: daybook user update EMAIL --access LEVEL --application SLUG"
 
     static let ofIdleRecords: String =
         "note: this user has assigned roles only, so a record lets them log in and gives no role. "

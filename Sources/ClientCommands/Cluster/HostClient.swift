@@ -96,6 +96,11 @@ package struct HostClient {
         return removals.map(\.node).max() ?? 0
     }
 
+    /// Removes a member, and returns lines about its host's tokens.
+    package func remove(_ node: NodeID) throws(CommandFailure) -> [String] {
+        MemberCommand.tokenLines(try JSONAnswer(try post("members/remove", node: node)))
+    }
+
     /// Posts to `/v1/cluster/PATH`.
     @discardableResult
     package func post(

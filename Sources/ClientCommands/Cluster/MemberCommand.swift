@@ -56,7 +56,8 @@ package enum MemberCommand {
             summary: "remove a member from the cluster",
             details: """
                 A leader transfers leadership first. The node's files are not deleted. Fails if
-                too few of the other voters respond.
+                too few of the other voters respond. The host's own administrator's tokens end.
+                Tokens that were made with them go on working, and are listed.
                 """,
             flags: Flag.connection + [.json],
             examples: [
@@ -144,5 +145,17 @@ package enum MemberCommand {
         }
         return table.text()
             + "members as of entry \(answer.text("entry", answer.document.root))\n"
+            + tokenLines(answer).map { $0 + "\n" }.joined()
+    }
+
+    /// What the response to a removal says about the host's tokens.
+    static func tokenLines(_ answer: JSONAnswer) -> [String] {
+        func lines(_ member: StaticString, _ words: String) -> [String] {
+            answer.elements(member, answer.document.root).map { row in
+                Printable.text("\(words) \(answer.text("id", row)) (\(answer.text("name", row)))")
+            }
+        }
+        return lines("ended_tokens", "revoked the host's token")
+            + lines("active_tokens", "made with it, and still working: token")
     }
 }

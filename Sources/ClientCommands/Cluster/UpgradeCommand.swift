@@ -11,7 +11,7 @@ package enum UpgradeCommand {
             summary: "show each node's protocol, and whether an upgrade can be finished",
             details: """
                 Until the upgrade is finished, nodes and gateways of two releases can run side by
-                side.
+                side. Also names the tokens and roles from which finishing takes access away.
                 """,
             flags: Flag.connection + [.json],
             examples: [
@@ -43,8 +43,12 @@ package enum UpgradeCommand {
     static func finish(_ arguments: Arguments) throws -> ExitCode {
         let request = HTTPRequest(method: "POST", target: "/v1/cluster/upgrade")
         do {
-            let code = try HTTPClient.show(request, arguments, describeRules)
             let client = try HTTPClient(arguments)
+            // Finishing needs no permission to read the status.
+            let before: ClusterView? = try? ClusterView(asking: client)
+            let code = try HTTPClient.show(request, arguments, describeRules)
+            (arguments.isSet("json") ? StandardStream.error : StandardStream.output)
+                .write(before.map { AccessLines.withdrawals($0, isDone: true) } ?? "")
             try ChosenDateOrders.restore(client)
             if !arguments.isSet("json") { try showAccess(client) }
             return code
@@ -103,6 +107,7 @@ package enum UpgradeCommand {
             }
         let lines = ["The log has rules \(rules), since entry \(upgrade.since)."]
         return (lines + next).map { Printable.text($0) + "\n" }.joined()
+            + AccessLines.withdrawals(view, isDone: false)
             + RetentionLines.baseline(view) + table.text()
     }
 }

@@ -260,6 +260,7 @@ package struct Ledger {
         }
         begin(genesis, origin: genesis.clusterID)
         if rules.version >= .v3 { directory.beginWithOwners() }
+        if rules.version.limitsClients { directory.beginWithNarrowClients() }
         if rules.version.hasDefaultTimes { directory.begin(inZone: genesis.timeZone) }
         directory.insert(genesis.administrator)
     }
@@ -375,10 +376,9 @@ package struct Ledger {
             version: directory.version + 1, time: header.timestamp, change: change,
             endsLostAccess: command.endsLostAccess,
             savesRememberMe: directory.userRemembered(by: change, rules: rules.version) != nil)
-        guard !command.endsLostAccess || rules.version >= .v6, directory.apply(applied) else {
+        guard !command.endsLostAccess || rules.version >= .v6, apply(applied) else {
             throw .malformed(header.index, offset: start)
         }
-        changes.append(applied)
         if case .directory(let change) = change, let first = change.readerStart,
             rules.version.compactsAroundReaders
         {
@@ -395,6 +395,19 @@ package struct Ledger {
         answers.remember(command.request, answer, at: header.index)
     }
 
+    /// Changes the directory, and revokes the tokens that end with that; false if it does not fit.
+    private mutating func apply(_ applied: AppliedChange) -> Bool {
+        let endsTokens = applied.endsLostAccess && rules.version.endsTokensWithMakers
+        let before: Directory? = endsTokens ? directory : nil
+        guard directory.apply(applied) else { return false }
+        changes.append(applied)
+        guard let before else { return true }
+        for id in directory.tokens(endedBy: applied.change, since: before) {
+            derive(change: .revokeToken(id), at: applied.time)
+        }
+        return true
+    }
+
     /// Carries out what follows from an entry stamped `time` for mail.
     mutating func derive(_ followers: [MailChange], at time: Timestamp) {
         for follower in followers { derive(.mail(follower), at: time) }
@@ -402,9 +415,13 @@ package struct Ledger {
 
     /// Carries out a change that no command has.
     mutating func derive(_ follower: DirectoryChange, at time: Timestamp) {
-        let change = DirectoryCommand.Change.directory(follower)
+        derive(change: .directory(follower), at: time)
+    }
+
+    /// Carries out a change that follows from an entry. Gateways get it like that of a command.
+    mutating func derive(change: DirectoryCommand.Change, at time: Timestamp) {
         guard directory.apply(change, at: time) else {
-            preconditionFailure("\(follower) does not follow")
+            preconditionFailure("\(change) does not follow")
         }
         changes.append(AppliedChange(version: directory.version, time: time, change: change))
     }

@@ -18,7 +18,12 @@ extension Ledger {
     ) {
         if !keepsTokens { directory.voidCredentials() }
         if directory.token(genesis.administrator.id) == nil {
-            directory.insert(genesis.administrator)
+            // Its time tells the old hosts' tokens from the new ones', also after a wrong clock.
+            var founder: TokenRow = genesis.administrator
+            for row in directory.tokens {
+                founder.createdAt = max(founder.createdAt, row.createdAt)
+            }
+            directory.insert(founder)
         }
         let known = rules
         if known.version >= .v5, subjectKey != Self.lostSecretDigest { inheritedKey = subjectKey }
@@ -56,6 +61,9 @@ extension Ledger {
         }
         if rules.version.hasDefaultTimes, !known.version.hasDefaultTimes {
             directory.unsetDateOrders()
+        }
+        for change in directory.withdrawals(from: known.version, to: rules.version) {
+            _ = directory.apply(change, at: time)
         }
     }
 }

@@ -52,6 +52,9 @@ extension Ledger {
         if version.hasDefaultTimes, !rules.version.hasDefaultTimes {
             derive(.unsetDateOrders, at: header.timestamp)
         }
+        for change in directory.withdrawals(from: rules.version, to: version) {
+            derive(change: change, at: header.timestamp)
+        }
         rules = RulesInForce(version, since: header.index)
     }
 }

@@ -76,6 +76,8 @@ package struct MemberReport: Equatable, Sendable {
     /// Where the leader's log ends.
     package let lastIndex: LogIndex
     package var members: [NodeStatus.Member]
+    /// After a removal: the revoked tokens of that host. From `PeerVersion.v11` on.
+    package var hostTokens: [TokenID] = []
 
     package init(index: LogIndex, lastIndex: LogIndex, members: [NodeStatus.Member]) {
         self.index = index
@@ -91,6 +93,10 @@ package struct MemberReport: Equatable, Sendable {
             members.append(try NodeStatus.Member(&cursor, bytes))
         }
         self.members = members
+        guard cursor.remaining > 0 else { return }
+        let count: UInt32 = try cursor.integer(bytes)
+        guard count > 0 else { throw ByteDefect(offset: cursor.offset - 4) }
+        for _ in 0..<count { hostTokens.append(TokenID(try cursor.integer(bytes))) }
     }
 
     func append(to payload: inout [UInt8]) {
@@ -98,5 +104,8 @@ package struct MemberReport: Equatable, Sendable {
         payload.append(littleEndian: lastIndex.value)
         payload.append(littleEndian: UInt32(members.count))
         for member in members { member.append(to: &payload) }
+        guard !hostTokens.isEmpty else { return }
+        payload.append(littleEndian: UInt32(hostTokens.count))
+        for id in hostTokens { payload.append(littleEndian: id.value) }
     }
 }

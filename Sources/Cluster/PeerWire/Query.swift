@@ -199,9 +199,10 @@ extension EventReach {
         let administration = try Reach(&cursor, bytes)
         let number = try cursor.integer(bytes, as: UInt16.self)
         let application = bytes.copy(try cursor.counted(bytes))
-        let reach = EventReach(
+        var reach = EventReach(
             auditEvents: auditEvents, administration: administration, application: application,
             number: number)
+        if cursor.remaining > 0 { reach.owner = UserID(try cursor.integer(bytes)) }
         guard reach != .all else { throw ByteDefect(offset: start) }
         return reach
     }
@@ -212,6 +213,7 @@ extension EventReach {
         payload.append(administration.rawValue)
         payload.append(littleEndian: number)
         payload.append(counted: application)
+        if let owner { payload.append(littleEndian: owner.value) }
     }
 }
 

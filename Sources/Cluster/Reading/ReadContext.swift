@@ -96,13 +96,20 @@ package struct ReadContext {
     ) throws(IndexDamage) -> ReadJob {
         var head = head
         let limit = ReadJob.historyRevisions
-        let found =
+        var found =
             history
             ? try revisions(of: uniqueID, in: .zero..<ledger.nextSequence, limit)
             : try self.revision(revision, of: uniqueID).map { [$0] } ?? []
         if found.isEmpty { head.outcome = .notFound }
         if found.count == limit { head.next = found[limit - 1].sequence.advanced(by: 1) }
+        var check: OwnerCheck?
+        if let user = request.filter.reach.owner, let first = found.first {
+            let oldest = try revisions(of: uniqueID, in: .zero..<first.sequence, 1)
+            found = oldest + found
+            check = OwnerCheck(of: user, oldest: found[0].sequence, wantsOldest: oldest.isEmpty)
+        }
         var job = job(request, .rows, client, head, hidden: [], found.map(piece))
+        job.ownerCheck = check
         job.showsCompacted = true
         job.entryLimit = .max
         return job
@@ -120,6 +127,8 @@ package struct ReadContext {
             let place = revision.map { Int($0.value) - 1 } ?? sequences.count - 1
             sequences = sequences.indices.contains(place) ? [sequences[place]] : []
         }
+        // An erased event has no owner.
+        if request.filter.reach.owner != nil { sequences = [] }
         if sequences.isEmpty { head.outcome = .notFound }
         var job = job(request, .rows, client, head, hidden: sequences, sequences.map(piece))
         job.entryLimit = .max

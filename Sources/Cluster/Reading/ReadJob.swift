@@ -78,6 +78,7 @@ package struct ReadJob: Sendable {
     /// The erased revisions of the filter's unique_id, in ascending order. Their stubs have no id.
     var erasedRevisions: [Sequence] = []
     var removals: RemovalReading?
+    var ownerCheck: OwnerCheck?
     /// Whether events that a compaction took away have rows that say so; else they have none.
     var showsCompacted = false
     /// False for gateways before `PeerVersion.v6`, which get the rows of their release.

@@ -39,6 +39,7 @@ struct SliceReading {
     /// A record of an entry that a rising reading came to. The next one that is named may be behind it.
     private var reached: (entry: LogIndex, sequence: Sequence, offset: Int)?
     private var isIndexDamaged = false
+    private var ownerCheck: OwnerCheck?
     /// Matches whose other revisions the node's loop will have to look up.
     private var lookups: Int = 0
     var found = FoundMatches()
@@ -53,6 +54,7 @@ struct SliceReading {
         filter = job.request.filter
         compiled = CompiledFilter(job.request.filter)
         candidates = ColumnCandidates(job, source)
+        ownerCheck = job.ownerCheck
         options = job.request.export
         isFalling = job.request.isFalling
         let isSettled = filter.newestBefore != nil
@@ -286,6 +288,7 @@ struct SliceReading {
         isNamed: Bool, _ leaf: inout Leaf
     ) throws(EntryDefect) {
         if stored.resource == .auditEvent, candidates?.visit(sequence) == false { return }
+        if try ownerCheck?.passes(stored, of: entry, sequence) == false { return }
         let ordinal = Int(sequence.value - entry.header.firstSequence.value)
         let recordedAt = entry.header.timestamp.advanced(byMicroseconds: ordinal)
         guard stored.resource != .pruned else {

@@ -60,7 +60,7 @@ extension DirectoryCommand.Change {
             var roles: [RoleRow] = []
             for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
                 var row = try RoleRow(&cursor, bytes)
-                row.reach = try Reach(&cursor, bytes)
+                try row.readAccess(&cursor, bytes)
                 roles.append(row)
             }
             self = .directory(
@@ -90,7 +90,7 @@ extension DirectoryCommand.Change {
             bytes.append(littleEndian: UInt32(roles?.count ?? 0))
             for role in roles ?? [] {
                 role.append(to: &bytes)
-                bytes.append(role.reach.rawValue)
+                role.appendAccess(to: &bytes)
             }
             times.append(to: &bytes)
         case .directory(.createRole(let row)): bytes.append(row.reach.rawValue)
@@ -98,6 +98,23 @@ extension DirectoryCommand.Change {
             bytes.append((reach ?? .all).rawValue)
         default: preconditionFailure("\(self) says nothing of access")
         }
+    }
+}
+
+extension RoleRow {
+    /// One byte: the reach, plus 2 if it `isAssignedOnly`.
+    package mutating func readAccess(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) {
+        let byte: UInt8 = try cursor.integer(bytes)
+        guard let stored = Reach(rawValue: byte & ~2) else {
+            throw ByteDefect(offset: cursor.offset - 1)
+        }
+        (reach, isAssignedOnly) = (stored, byte & 2 != 0)
+    }
+
+    package func appendAccess(to bytes: inout [UInt8]) {
+        bytes.append(reach.rawValue | (isAssignedOnly ? 2 : 0))
     }
 }
 

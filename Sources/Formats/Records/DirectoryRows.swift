@@ -50,6 +50,8 @@ package struct RoleRow: Equatable, Sendable, PermissionHolder {
     package var name: String
     package var permissions: [String]
     package var reach: Reach
+    /// Whether the record of its name does not give it. From `LogRules.v9` on.
+    package var isAssignedOnly: Bool = false
 
     package init(
         application: String, slug: String, name: String, permissions: [String],

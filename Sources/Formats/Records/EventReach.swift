@@ -17,6 +17,8 @@ package struct EventReach: Equatable, Sendable {
     package let number: UInt16
     /// The users who administer the cluster; see `RecordFiling`. The node that reads fills this in.
     package var clusterAdministrators: [UserID] = []
+    /// The user who must own the event. Only the read of one event has it, from `LogRules.v9` on.
+    package var owner: UserID?
 
     package init(auditEvents: Reach, administration: Reach, of application: ApplicationRow?) {
         self.init(

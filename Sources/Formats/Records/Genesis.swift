@@ -6,6 +6,9 @@ package struct Member: Equatable, Sendable {
     /// `host:port` where its peers and gateways reach it.
     package let address: String
 
+    /// The only member of a new store of `serve`, whose directory has the founder's token.
+    package static let single: Member = .init(id: NodeID(1), address: "127.0.0.1:7401")
+
     package init(id: NodeID, address: String) {
         self.id = id
         self.address = address

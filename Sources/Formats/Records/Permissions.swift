@@ -17,6 +17,7 @@ extension PermissionHolder {
     /// Whether the holder may give `permission` to another: only what it holds itself.
     package func mayGrant(_ permission: String) -> Bool {
         guard permission != "*" else { return permissions.contains("*") }
+        if permission == Permission.readOwn, permits("audit_events_fmp", "read") { return true }
         let parts = permission.split(separator: "/", maxSplits: 1)
         return parts.count == 2 && permits(String(parts[0]), String(parts[1]))
     }
@@ -24,6 +25,9 @@ extension PermissionHolder {
 
 /// Permissions as texts.
 package enum Permission {
+    /// The part of `audit_events_fmp/read` that covers the events which a user owns.
+    package static let readOwn: String = "audit_events_fmp/read_own"
+
     /// Actions that no `resource/*` has: what cannot be made good again, and what touches the record of
     /// others. They are given by name, or by `*`.
     private static let apart = ["erase", "revise", "suppress_alerts"]

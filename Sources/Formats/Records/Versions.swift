@@ -36,6 +36,8 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     package var reportsHostCondition: Bool { self >= .v10 }
     /// A command may carry the stored setting from which it was made.
     package var checksCommandBasis: Bool { self >= .v11 }
+    /// The response to a member's removal names the tokens of its host.
+    package var namesHostTokens: Bool { self >= .v11 }
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
@@ -118,6 +120,10 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
 
     /// The log lists what wrong clocks have misdated, and sessions move with a step of the clock.
     package var recordsClockErrors: Bool { self >= .v9 }
+    /// An administrator's token ends with the right of the user behind it.
+    package var endsTokensWithMakers: Bool { self >= .v9 }
+    /// A user may be limited to their own events, and a role to those who are assigned it.
+    package var limitsClients: Bool { self >= .v9 }
 
     /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
     package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {

@@ -89,7 +89,8 @@ extension GatewayServer {
             }
             respond(
                 ClusterResponse.response(
-                    outcome, wasSo: wasSo, requestID: connection.requestID, core.state),
+                    outcome, wasSo: wasSo, author: connection.credentialID, at: moment(now).wall,
+                    requestID: connection.requestID, core.state),
                 on: connection, now: now)
         case .fetched(let exchange, let item, let found):
             guard let connection = connection(exchange),

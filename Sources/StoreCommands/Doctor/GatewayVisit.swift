@@ -92,7 +92,7 @@ struct GatewayVisit {
             // A cluster that reports no limits counts revoked tokens too.
             let isAtLimit: Bool = limits.isAtTokenLimit ?? (tokens.all >= Self.olderTokenLimit)
             if tokens.administrators == 1 {
-                diagnosis.findings += Self.singleToken(isAtLimit: isAtLimit, examination)
+                diagnosis.warnings += Self.singleToken(isAtLimit: isAtLimit, examination)
             }
         } catch let failure as CommandFailure {
             diagnosis.unseen.append("tokens (\(failure))")
@@ -126,22 +126,20 @@ struct GatewayVisit {
     }
 
     /// Nothing if an administrator user stands in for the only token.
-    private static func singleToken(isAtLimit: Bool, _ examination: ClusterExamination) -> [Finding]
+    private static func singleToken(isAtLimit: Bool, _ examination: ClusterExamination) -> [String]
     {
         let view = examination.view
         guard view.access?.administrators.count ?? 0 == 0, !view.isRehearsal,
             !view.installation.isDemo
         else { return [] }
-        let create = "token create --kind admin --name spare --out admin-token-2"
+        let create = examination.daybook(
+            "token create --kind admin --name spare --out admin-token-2")
         return [
-            Finding(
-                name: "token-single",
-                problem: "The cluster has only one administrator token, and no administrator user.",
-                meaning:
-                    "If the token is lost, only `daybook token reset` on a server gives a new one. "
-                    + "Keep a second one elsewhere."
-                    + (isAtLimit ? " The limit of tokens leaves no room for it yet." : ""),
-                command: examination.daybook(isAtLimit ? "token list" : create))
+            "The cluster has only one administrator token, and no administrator user. If the token "
+                + "is lost, only `daybook token reset` on a server gives a new one. "
+                + (isAtLimit
+                    ? "The limit of tokens leaves no room for a second one yet."
+                    : "Keep a second one elsewhere: `\(create)`.")
         ]
     }
 

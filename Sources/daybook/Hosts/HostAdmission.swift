@@ -153,11 +153,14 @@ struct HostAdmission: Sendable {
             client, cluster: cluster, gateway: SetupHosts.endpoint(list.own, port: list.port),
             pin: pin, nodePort: nodePort, key: JoinArchive.invitationKey(in: root))
         if let lost = guest.lostNode {
-            try client.post("members/remove", node: lost)
+            let tokens: [String] = try client.remove(lost)
             replacement = (SetupFindings.replaced(guest.name, node: lost.value), .now)
             log.write(
                 .warning, "removed a member whose volume is empty",
                 [("host", guest.name), ("node", "\(lost)")])
+            for line in tokens {
+                log.write(.info, "a token of the removed member", [("token", line)])
+            }
         }
         let reason =
             guest.lostNode.map { "replaces node \($0), whose volume was empty" }

@@ -237,8 +237,9 @@ struct HostInvite {
             if arguments.isSet("replace"), let old = InvitationIssuer.member(guest, in: members),
                 old.hasDisk || old.isVoter
             {
-                try client.post("members/remove", node: old.id)
+                let tokens: [String] = try client.remove(old.id)
                 host.say("Removed node \(old.id), the old \(guest).")
+                for line in tokens { host.say(line) }
             }
             if let line = try issuer.invite(guest) {
                 lines.append(line.text)

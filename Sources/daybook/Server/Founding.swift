@@ -7,7 +7,7 @@ import StoreCommands
 /// Making clusters and nodes: what `daybook init` does.
 enum Founding {
     /// The only member of a store of `serve`.
-    static let singleMember: Member = .init(id: NodeID(1), address: "127.0.0.1:7401")
+    static let singleMember: Member = .single
 
     /// Makes a new cluster: its genesis entry and its administrator's token.
     static func makeCluster(_ members: [Member], now: Timestamp) -> (genesis: Entry, token: String)

@@ -65,7 +65,7 @@ def test_further_uses_on_one_day_add_no_entries(server):
 
 
 class TestTokensOfAUser:
-    def test_suspending_lists_the_active_ones_with_those_that_they_made(self, server):
+    def test_suspending_lists_those_that_still_work(self, server):
         session = log_in(server, cluster_administrator=True)
         make_token(server, session, "own")
         replaced = make_token(server, session, "replaced")
@@ -74,7 +74,7 @@ class TestTokensOfAUser:
         server.run("token", "revoke", replaced["id"])
         said = server.run("user", "update", ADA, "--record", "none").stdout
         for name, row in rows(server, "token").items():
-            assert (f"daybook token revoke {row['id']}" in said) == (name in ("own", "successor")), name
+            assert (f"daybook token revoke {row['id']}" in said) == (name == "successor"), name
 
     def test_only_those_who_may_list_tokens_are_told(self, server):
         token = make_token(server, None, "users", permissions=["users/*"])["token"]

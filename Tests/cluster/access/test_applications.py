@@ -92,12 +92,14 @@ class TestGains:
         for name, records in (("a", ["employee"]), ("b", ["employee", "client"]), ("suspended", [])):
             create_user(server, name, records=records)
         create_user(server, "root", cluster_administrator=True)
-        shown = server.run("application", "create", "hr").stdout
+        roles = ["client", "employee", "liaison"]
+        shown = server.run("application", "create", "hr", "--roles", ",".join(roles)).stdout
         assert "2 users gain by the role employee" in shown and "audit_events_fmp/revise" in shown
         assert "1 user gains by the role client" in shown and "liaison" not in shown
         gains = details(server, "applications/create")["gains"]
         assert [(gain["role"], gain["users"]) for gain in gains] == [("client", 1), ("employee", 2)]
-        assert api(server, "applications/create", slug="sales")["gains"] == gains
+        assert api(server, "applications/create", slug="sales", roles=roles)["gains"] == gains
+        assert "gains" not in api(server, "applications/create", slug="private")
         assert (
             server.run("application", "create", "closed", "--roles", "application").stdout
             == "created closed\n"

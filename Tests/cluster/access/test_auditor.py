@@ -176,4 +176,6 @@ def test_an_upgraded_store_gets_the_level_and_keeps_its_roles(start_cluster):
     store.run("upgrade", "finish")
     until(lambda: give(access="planoorder/auditor").status == 200, 60, "the gateway knows the rules")
     assert store.replay("resource=administration", log_in(store, "audit", "planoorder"))
-    assert api(store, "roles/index")["results"] == roles
+    narrowed = {"permissions": ["audit_events_fmp/create", "audit_events_fmp/read_own"]}
+    expected = [role | narrowed if role["slug"] == "client" else role for role in roles]
+    assert api(store, "roles/index")["results"] == expected

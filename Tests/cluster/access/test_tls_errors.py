@@ -181,8 +181,7 @@ def test_a_public_certificate_fails_with_a_private_ca_and_works_with_both(serve)
 def test_a_fresh_certificate_for_six_days_is_no_finding(serve):
     server = serve("fresh/fullchain.pem")
     found = findings(server, environment=SYSTEM)
-    assert "token-single" in found
-    assert "certificate-runs-out" not in found
+    assert found == {}
     assert "runs out" not in server.log()
     times = dict(
         re.findall(r"(?m)^daybook_certificate_(\w+)_timestamp_seconds\S+ (\d+)", server.fetch("/metrics"))

@@ -61,6 +61,6 @@ def test_doctor_warns_of_tokens_that_expire_soon_and_counts_no_expired_one(serve
         create(name, expiry, "--application", "planox2")
     server.run("token", "delete", "revoked")
     create("spare", after(5), "--kind", "admin")
-    until(lambda: "token-single" in str(doctor()["findings"]), 60, "the spare token has expired", 0.5)
+    until(lambda: "only one administrator token" in str(doctor()["warnings"]), 60, "the spare token has expired", 0.5)
     (warning,) = [text for text in doctor()["warnings"] if "expires" in text]
     assert "(soon) expires on" in warning

@@ -69,7 +69,7 @@ class TestEveryChange:
         for slug in ("shop", "payroll", "unused"):
             walk(
                 "POST /api/v1/applications/create",
-                {"slug": slug, "name": "App"},
+                {"slug": slug, "name": "App", "roles": ["administrator", "application", "client", "employee", "liaison"]},
                 slug,
                 time_zone=(None, "UTC"),
             )

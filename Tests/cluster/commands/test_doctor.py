@@ -68,9 +68,10 @@ def filled(cluster):
 class TestHealthyCluster:
     def test_a_new_cluster_lacks_a_second_admin_token_and_the_advice_makes_it(self, cluster, scratch):
         cluster.until_equal()
-        found = findings(cluster, code=1)
-        assert list(found) == ["token-single"]
-        words = advice(found["token-single"])
+        report = cluster.run("doctor", "--json").json
+        assert report["findings"] == []
+        (warning,) = report["warnings"]
+        words = re.findall(r"`daybook (token create .*)`", warning)[0].split()
         words[words.index("--out") + 1] = scratch / "second"
         cluster.run(*words)
 

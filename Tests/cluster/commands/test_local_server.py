@@ -66,7 +66,7 @@ def test_commands_and_logins_follow_a_new_certificate_and_a_new_port(host):
 def test_the_backups_token_is_no_spare_for_the_administrators(host):
     with host.serving():
         host.run("token", "create", "--kind", "admin", "--permission", "cluster/backup")
-        assert "only one administrator token" in host.run("doctor", code=1).stdout
+        assert "only one administrator token" in host.run("doctor").stdout
 
 
 def test_a_named_address_wins_and_gets_the_usual_checks(host):

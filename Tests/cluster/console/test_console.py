@@ -208,7 +208,7 @@ class TestAdministration:
         page.get_by_role("button", name="Close").click()
         expect(row).not_to_contain_text("Administrator of planox2")
         row.get_by_role("button", name="Delete").click()
-        expect(page.get_by_role("dialog")).to_contain_text("They are logged out at once.")
+        expect(page.get_by_role("dialog")).to_contain_text("They are logged out at once, and administrator's tokens")
         page.get_by_role("dialog").get_by_role("button", name="Delete").click()
         expect(row).to_have_count(0)
 

@@ -137,8 +137,8 @@ class TestPeople:
         admin, sender = (
             visit.ask(session, "/api/v1/tokens/create", token).json["data"]["token"]
             for token in (
-                {"kind": "admin", "name": MARKUP, "permissions": ["*"], "application": "planox2"},
-                {"name": "sender", "application": "planox2", "permissions": ["audit_events_fmp/create"]},
+                {"kind": "admin", "name": "laptop", "permissions": ["*"], "application": "planox2"},
+                {"name": MARKUP, "application": "planox2", "permissions": ["audit_events_fmp/create"]},
             )
         )
         page.goto(visit.address("#/people"))
@@ -148,13 +148,14 @@ class TestPeople:
         if action == "Change":
             dialog.get_by_role("radio", name="No access").check()
         press(dialog, action)
-        expect(dialog.get_by_role("heading")).to_have_text(f"2 tokens that {email} made still work")
-        expect(dialog.get_by_label(MARKUP)).to_be_checked()
-        expect(dialog.get_by_label("sender (planox2)")).not_to_be_checked()
+        expect(dialog.get_by_role("heading")).to_have_text(f"1 token that {email} made still works")
+        assert [visit.ask(token, "/v1/self").status for token in (admin, sender)] == [401, 200]
+        expect(dialog.get_by_label(MARKUP)).not_to_be_checked()
         visit.look(page, f"tokens-after-{action.lower()}")
+        dialog.get_by_label(MARKUP).check()
         press(dialog, "Revoke")
         expect(dialog).to_have_count(0)
-        assert [visit.ask(token, "/v1/self").status for token in (admin, sender)] == [401, 200]
+        assert visit.ask(sender, "/v1/self").status == 401
 
     def test_users_and_tokens_show_their_last_use(self, visit, server, page):
         visit.add_user("new@example.com")

@@ -99,6 +99,7 @@ def test_one_lost_volume_a_day_is_replaced(hosts):
     hosts.until_members(1, 2, 3)
     assert hosts.voters(1) == before | {name(1): 4}
     hosts.until_finding(1, "volume-replaced", name(1))
+    hosts.run(1, "token", "list", "--token-file", old / "admin-token", code=1)
     records = hosts.run(1, "replay", "--from", "0", "--resource", "administration").stdout
     assert "replaces node 1, whose volume was empty" in records
     hosts.post(1)

@@ -133,8 +133,9 @@ def test_a_removed_host_serves_nobody_and_its_number_is_not_used_again(site):
     assert "was removed" in said(removed, "daybook backup /tmp/backup --wait 1")
     first.run(f"daybook host invite {COPY}")
     assert [node["id"] for node in status(first)["nodes"]] == [1, 2, 4]
-    removed.run(f"daybook member delete 4; daybook member add 3 --address {DB3}:7401")
+    first.run(f"daybook member delete 4; daybook member add 3 --address {DB3}:7401")
     first.run("daybook member promote 3")
+    removed.run(f"daybook token reset --data {DATA} --wait 60")
     site.until_whole("usable")
 
 

@@ -120,6 +120,8 @@ def test_credentials_can_do_what_they_could(start_cluster, scratch, release):
         server.call("PUT", "/v1/sso", {"mapping": mapping([*GROUPS, "application"])})
         server.seal()
         server.restart()
+        # The role `client` has stopped reading the events of others.
+        now.remove(("client", "audit_events_fmp/read in planox2"))
         assert allowed(server, paths, tokens) == now
         again = sign_all_in(server, provider)
         assert allowed(server, paths, again) == {pair for pair in now if pair[0] in again}

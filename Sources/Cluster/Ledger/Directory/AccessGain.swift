@@ -22,12 +22,14 @@ extension Directory {
     /// Cluster administrators gain nothing, and neither do users without a record.
     package func gains(from changed: [RoleRow], areNew: Bool) -> [AccessGain] {
         guard let application = changed.first?.application else { return [] }
+        let assignedOnly = (changed + roles(in: application)).filter(\.isAssignedOnly).map(\.slug)
         var holders: [Holding: (slugs: [String], count: Int)] = [:]
         for user in RowSelection(userTable, in: Self.groups(holding: changed)).rows
         where !user.records.isEmpty && !user.standing.contains(.administersCluster) {
             let given = user.givenRoles.filter { $0.application == application }.map(\.role)
             let holding = Holding(records: user.grantingRecords.rawValue, given: given)
-            holders[holding, default: (user.grantingRecords.slugs + given, 0)].count += 1
+            let byRecord = user.grantingRecords.slugs.filter { !assignedOnly.contains($0) }
+            holders[holding, default: (byRecord + given, 0)].count += 1
         }
         let before = roles(in: application).filter { old in
             !areNew || !changed.contains { $0.slug == old.slug }

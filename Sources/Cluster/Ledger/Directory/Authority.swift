@@ -73,6 +73,12 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
         let isOfCluster: Bool
     }
 
+    /// Whether it reads the events that its user owns, and no others.
+    package var readsOnlyOwnEvents: Bool {
+        kind == .session && permissions.contains(Permission.readOwn)
+            && !permits("audit_events_fmp", "read")
+    }
+
     /// Whether it administers the cluster, and so may give everything everywhere.
     package var administersCluster: Bool {
         mayAdminister && isOfCluster && permissions.contains("*")
@@ -167,16 +173,8 @@ extension Directory {
 
     /// The same, also if that user is deleted.
     package func maker(behind id: TokenID) -> UserID? {
-        var maker = Array((token(id)?.maker ?? "").utf8)
-        // A maker is older than what it makes, so the limit only guards against a damaged table.
-        for _ in 0..<64 {
-            if let user = Writer.user(maker.span, 0..<maker.count) { return user }
-            guard let next = Writer.credential(maker.span, 0..<maker.count).flatMap(token) else {
-                break
-            }
-            maker = Array(next.maker.utf8)
-        }
-        return nil
+        var known: [TokenID: UserID?] = [:]
+        return maker(behind: id, known: &known)
     }
 
     /// Whether the credential, as it acts for `application`, may do `action` on an event that belongs to the
@@ -197,13 +195,13 @@ extension Directory {
         let given = user.givenRoles.filter { $0.application == application }.map(\.role)
         return Set(user.grantingRecords.slugs + given).sorted().compactMap {
             role(RoleAssignment(application: application, role: $0))
-        }
+        }.filter { !$0.isAssignedOnly || given.contains($0.slug) }
     }
 
     /// The groups of the users who have any of these roles, by a record or because it was given.
     package static func groups(holding roles: [RoleRow]) -> [UserRow.Group] {
         let records: [UserRow.Group] = PersonRecords.all
-            .filter { record in roles.contains { $0.slug == record.slug } }
+            .filter { record in roles.contains { $0.slug == record.slug && !$0.isAssignedOnly } }
             .map { .record(slug: $0.slug) }
         return records + roles.map { .role(application: $0.application, slug: $0.slug) }
     }

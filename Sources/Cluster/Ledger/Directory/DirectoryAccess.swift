@@ -59,7 +59,7 @@ extension Directory {
     ) throws(ByteDefect) {
         knowsOwners = try cursor.flag(bytes)
         try tokenTable.updateAll { row throws(ByteDefect) in try row.readAccess(&cursor, bytes) }
-        for place in roles.indices { roles[place].reach = try Reach(&cursor, bytes) }
+        for place in roles.indices { try roles[place].readAccess(&cursor, bytes) }
         try userTable.updateAll { row throws(ByteDefect) in
             row.standing = try UserRow.Standing(&cursor, bytes)
         }
@@ -78,7 +78,7 @@ extension Directory {
     func appendAccess(to bytes: inout [UInt8]) {
         bytes.append(knowsOwners ? 1 : 0)
         for token in tokens { token.appendAccess(to: &bytes) }
-        for role in roles { bytes.append(role.reach.rawValue) }
+        for role in roles { role.appendAccess(to: &bytes) }
         for user in users { bytes.append(user.standing.rawValue) }
         for application in applications { application.times.append(to: &bytes) }
         bytes.append(littleEndian: UInt32(doubts.count))

@@ -43,9 +43,38 @@ extension Directory {
             return role.revising
         }
     }
+
+    /// The roles of a new application under these rules.
+    package static func standardRoles(of application: String, rules: LogRules) -> [RoleRow] {
+        rolesWithReach(of: application).map { rules.limitsClients ? $0.narrowed : $0 }
+    }
+
+    /// The roles `client` that still have their first permissions, with which they read others' events.
+    package var wideClientRoles: [RoleRow] { roles.filter { $0.narrowed != $0 } }
+
+    /// The changes that limit those roles to their users' own events.
+    var clientNarrowings: [DirectoryCommand.Change] {
+        wideClientRoles.map { role in
+            let name = RoleAssignment(application: role.application, role: role.slug)
+            return .directory(.updateRole(name, name: nil, permissions: role.narrowed.permissions))
+        }
+    }
+
+    /// The first roles of a log that begins with `LogRules.v9`.
+    mutating func beginWithNarrowClients() { roles = roles.map(\.narrowed) }
 }
 
 extension RoleRow {
+    /// The role, of which an unchanged `client` reads only its user's events.
+    fileprivate var narrowed: RoleRow {
+        guard slug == PersonRecords.client.slugs.first,
+            Set(permissions) == ["audit_events_fmp/create", "audit_events_fmp/read"]
+        else { return self }
+        var role: RoleRow = self
+        role.permissions = ["audit_events_fmp/create", Permission.readOwn]
+        return role
+    }
+
     /// The role, of which the one that is named `employee` may revise what others recorded.
     var revising: RoleRow {
         guard slug == PersonRecords.employee.slugs.first,

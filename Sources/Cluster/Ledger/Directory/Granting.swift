@@ -119,17 +119,24 @@ extension Directory {
 
     /// Refuses to take away the last who administers the cluster.
     func judgeLast(without token: TokenID) throws(DirectoryObjection) {
-        guard knowsOwners, tokenTable.count(in: .administersCluster) == 1,
-            tokenTable.ids(in: .administersCluster) == [token], firstAdministrators(1).isEmpty
-        else { return }
-        throw .lastAdministrator
+        if isLastWayIn(tokens: [token]) { throw .lastAdministrator }
     }
 
-    func judgeLast(without user: UserID) throws(DirectoryObjection) {
-        guard knowsOwners, !tokenTable.hasRow(in: .administersCluster),
-            firstAdministrators(2) == [user]
-        else { return }
-        throw .lastAdministrator
+    /// The same for a user, whose tokens go too unless the user `keepsTokens`.
+    func judgeLast(without user: UserID, keepsTokens: Bool = false) throws(DirectoryObjection) {
+        var makers: [TokenID: UserID?] = [:]
+        let made: [TokenID] = tokenTable.ids(in: .administersCluster).filter {
+            !keepsTokens && maker(behind: $0, known: &makers) == user
+        }
+        if isLastWayIn(tokens: made, user: user) { throw .lastAdministrator }
+    }
+
+    /// Whether somebody administers the cluster for good, and nobody would without these.
+    package func isLastWayIn(tokens: [TokenID], user: UserID? = nil) -> Bool {
+        let lasting = Set(tokenTable.ids(in: .administersCluster))
+        let users: [UserID] = firstAdministrators(2)
+        return knowsOwners && !(lasting.isEmpty && users.isEmpty) && lasting.isSubset(of: tokens)
+            && users.allSatisfy { $0 == user }
     }
 
     /// The users who administer the cluster and can log in.

@@ -11,7 +11,12 @@ extension Directory {
         -> Directory?
     {
         var copy = self
-        return copy.apply(change, at: time, endingLostAccess: rules >= .v6) ? copy : nil
+        guard copy.apply(change, at: time, endingLostAccess: rules >= .v6) else { return nil }
+        guard rules.endsTokensWithMakers else { return copy }
+        for id in copy.tokens(endedBy: change, since: self) {
+            _ = copy.apply(.revokeToken(id), at: time)
+        }
+        return copy
     }
 
     /// Applies a change as its command's `endsLostAccess` says; false if it does not fit.

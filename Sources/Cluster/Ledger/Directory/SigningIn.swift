@@ -124,7 +124,7 @@ extension Directory {
         else {
             throw .emailRegistered
         }
-        if signIn.values == nil { try judgeLast(without: owner.id) }
+        if signIn.values == nil { try judgeLast(without: owner.id, keepsTokens: true) }
     }
 
     /// The user as the sign-in leaves them. An address that another user has is not taken over.

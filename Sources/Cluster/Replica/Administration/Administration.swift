@@ -212,7 +212,9 @@ struct Administration {
             if case .raiseRules = command.action {
                 return .cluster(.rules(log.ledger.rules, wasSo: false))
             }
-            return .cluster(.members(log.memberReport(now: now)))
+            var change: MemberChange?
+            if case .change(let made) = command.action { change = made }
+            return .cluster(.members(log.memberReport(after: change, now: now)))
         }
     }
 
@@ -266,7 +268,8 @@ struct Administration {
             return nil
         case .retention: return .retention(compactions.scheduled.status(log))
         case .raiseRules(let record):
-            return raiseRules(record, &stage, olderClients: olderClients, &log, &turn)
+            return raiseRules(
+                record, by: command.author, &stage, olderClients: olderClients, &log, &turn)
         }
     }
 
@@ -295,6 +298,10 @@ struct Administration {
             if case .estimate(var page) = result, request.version < .v8 {
                 (page.drop, page.effect) = (nil, nil)
                 result = .estimate(page)
+            }
+            if case .members(var report) = result, !request.version.namesHostTokens {
+                report.hostTokens = []
+                result = .members(report)
             }
             turn.send(to: .client(request.client)) { bytes in
                 Frame.append(.clusterAnswer, to: &bytes) { payload in

@@ -186,6 +186,8 @@ extension ReplicatedLog {
         case _ where change.needsSixthRules && ledger.rules.version < .v6: return .refused
         case .createSubscription(let row) where row.sink?.kind.hasSecretURL ?? false:
             return ledger.rules.version < row.sink?.kind.firstRules ?? .v4 ? .refused : nil
+        case .createApplication(_, _, let roles?, _) where roles.contains(where: \.isAssignedOnly):
+            return ledger.rules.version.limitsClients ? nil : .refused
         case .deleteApplication(let slug) where ledger.hasRetentionPeriod(application: slug):
             return .objected(.inUse)
         case .monitor where ledger.rules.version < .v4: return .refused
@@ -262,9 +264,9 @@ extension ReplicatedLog {
     /// Puts the command into the log, behind the record of its administrative event.
     mutating func propose(_ request: CommandRequest, _ turn: inout Turn) -> LogIndex {
         var command = request.command
-        command.endsLostAccess =
-            ledger.rules.version >= .v6
-            && ledger.directory.leavesLostAccess(command.change, at: turn.wall)
+        let ended = ledger.directory.tokens(
+            endingWith: command.change, rules: ledger.rules.version, at: turn.wall)
+        command.endsLostAccess = endsLostAccess(command.change, at: turn.wall) || !ended.isEmpty
         let changed = directory(after: command.change, at: turn.wall)
         var kind = EntryKind.directory
         var body = request.record
@@ -316,13 +318,17 @@ extension ReplicatedLog {
             erasure.owner = ownerToKeep(of: id, &turn)
             ControlPayload.erase(erasure).append(to: &payload)
         }
-        body = completed(body, of: request, &turn)
+        body = completed(body, of: request, ending: ended, &turn)
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
         // A compaction must directly follow its SEAL, and uses no reading of the clock.
         if case .compact = command.change {} else { recordClock(&turn) }
         let index = propose(kind, records: 1, body: body + payload, &turn)
         openCommand = (index, command.change, changed)
         return index
+    }
+
+    private func endsLostAccess(_ change: DirectoryCommand.Change, at time: Timestamp) -> Bool {
+        ledger.rules.version >= .v6 && ledger.directory.leavesLostAccess(change, at: time)
     }
 
     /// Proposes the erasure of a unique_id that has no event here, and is known only by its mark.

@@ -16,8 +16,18 @@ extension Administration {
         _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         switch judge(change, log, now: turn.now) {
-        case .done: return .members(log.memberReport(now: turn.now))
+        case .done: return .members(log.memberReport(after: change, now: turn.now))
         case .propose(let rows):
+            if case .remove(let node) = change {
+                // A command under way may make a token of this host, or end another way in.
+                guard log.openCommand == nil else {
+                    stage = .arrived
+                    return nil
+                }
+                if let refusal = log.revokeTokens(ofHost: node, by: command, &turn) {
+                    return refusal
+                }
+            }
             let (old, new) = (
                 log.memberRows.first { $0.id == change.node }, rows.first { $0.id == change.node }
             )
@@ -115,6 +125,32 @@ extension ReplicatedLog {
         turn.notices.append(.membersChange(index))
         turn.hasNews = true
         return index
+    }
+
+    /// Proposes to revoke a host's own tokens, or refuses if they are the last way in. They go before
+    /// the removal, so that it is never committed without them.
+    fileprivate mutating func revokeTokens(
+        ofHost node: NodeID, by command: ClusterCommand, _ turn: inout Turn
+    ) -> ClusterReply.Outcome? {
+        let ids: [TokenID] = ledger.tokens(ofHost: node).filter { $0.revokedAt == nil }.map(\.id)
+        guard let last = ids.last, ledger.directory.knowsOwners else { return nil }
+        guard !ledger.directory.isLastWayIn(tokens: ids) else {
+            return .refused(
+                .notAllowed,
+                detail: "The token of node \(node) would end with it, and nobody else administers "
+                    + "the cluster. First run `daybook token create --kind admin --out FILE`.")
+        }
+        var after: Directory = ledger.directory
+        let changes = SettingChanges(
+            from: [Setting("revoked", false)], to: [Setting("revoked", true)])
+        for id in ids {
+            record(
+                "tokens/revoke", subject: "\(id)", changes, of: command, with: .revokeToken(id),
+                &turn)
+            _ = after.apply(.revokeToken(id), at: turn.wall)
+        }
+        openCommand = (catalogue.lastIndex, .revokeToken(last), after)
+        return nil
     }
 }
 
@@ -280,10 +316,14 @@ extension Membership.Row {
 
 extension ReplicatedLog {
     /// All members, as this leader knows them.
-    func memberReport(now: Instant) -> MemberReport {
-        MemberReport(
+    func memberReport(after change: MemberChange? = nil, now: Instant) -> MemberReport {
+        var report = MemberReport(
             index: ledger.membership.index, lastIndex: consensus.lastPosition.index,
             members: memberStatuses(now: now))
+        if case .remove(let node)? = change {
+            report.hostTokens = ledger.tokens(ofHost: node).filter { $0.revokedAt != nil }.map(\.id)
+        }
+        return report
     }
 
     /// The members of the newest entry that is applied. A change that is not committed may be undone, and

@@ -35,12 +35,13 @@ extension Replica {
     mutating func proposeTokenReset(_ turn: inout Turn) {
         guard let (reset, node) = pendingReset, log.openCommand == nil else { return }
         pendingReset = nil
-        guard log.serves, log.ledger.directory.token(reset.id) == nil,
+        guard log.serves, log.memberRows.contains(where: { $0.id == node }),
+            log.ledger.directory.token(reset.id) == nil,
             log.ledger.directory.session(reset.id) == nil
         else { return }
         let row = TokenRow(
             id: reset.id, kind: .administrator, application: "",
-            name: "administrator (reset on node \(node))", permissions: ["*"],
+            name: TokenRow.name(resetOn: node), permissions: ["*"],
             secretDigest: reset.secretDigest, createdAt: .absent)
         let details =
             #"{"id":"\#(row.id)","kind":"admin","application":"","name":"\#(row.name)","#

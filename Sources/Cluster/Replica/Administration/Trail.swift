@@ -10,9 +10,10 @@ import SegmentLog
 extension ReplicatedLog {
     /// `record`, with the old and new values, under the application that the command concerns. If there are
     /// several, each gets a record of its part first.
-    mutating func completed(_ record: [UInt8], of request: CommandRequest, _ turn: inout Turn)
-        -> [UInt8]
-    {
+    mutating func completed(
+        _ record: [UInt8], of request: CommandRequest, ending tokens: [TokenID] = [],
+        _ turn: inout Turn
+    ) -> [UInt8] {
         let command = request.command
         let effect = ChangeEffect(
             of: command.change, in: ledger, owner: owner(namedBy: command.change, &turn))
@@ -28,20 +29,20 @@ extension ReplicatedLog {
 
         filed.application =
             effect.application ?? (actsEverywhere ? "" : nil)
-        filed.changes = effect.changes
+        (filed.changes, filed.endedTokens) = (effect.changes, tokens)
         return filed.stored ?? record
     }
 
     /// Records a change of the cluster that is proposed next.
     mutating func record(
         _ action: String, subject: String, _ changes: SettingChanges, of command: ClusterCommand,
-        _ turn: inout Turn
+        with change: DirectoryCommand.Change = .look(at: []), _ turn: inout Turn
     ) {
         let user = ledger.directory.session(command.author)?.user
         var filed = FiledRecord(
             action, subject: subject, writtenBy: Writer.text(command.author, user: user))
         (filed.changes, filed.origin) = (changes, command.origin)
-        propose(filed, by: command.author, &turn)
+        propose(filed, by: command.author, with: change, &turn)
     }
 
     /// An entry that only has a record.

@@ -11,7 +11,7 @@ import SegmentLog
 extension Administration {
     /// Raises the rules, with `record` as the event of that, once nobody keeps the log from it.
     mutating func raiseRules(
-        _ record: [UInt8], _ stage: inout Request.Stage, olderClients: UInt32,
+        _ record: [UInt8], by author: TokenID, _ stage: inout Request.Stage, olderClients: UInt32,
         _ log: inout ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         if let rulesEntry, rulesEntry > log.ledger.applied {
@@ -25,7 +25,22 @@ extension Administration {
             if wait(&stage, log, now: turn.now) { return nil }
             return .refused(.olderRelease, detail: obstacles.joined(separator: " "))
         }
+        // A command under way may change which tokens end.
+        guard log.openCommand == nil else {
+            stage = .arrived
+            return nil
+        }
+        let ending: [TokenID] = log.ledger.directory.orphanedTokens()
+        guard !ending.contains(author), !log.ledger.directory.isLastWayIn(tokens: ending) else {
+            return .refused(
+                .notAllowed,
+                detail: "Finishing would end \(ending.contains(author) ? "this" : "the last") "
+                    + "administrator's token, because the user who made it has lost that right. "
+                    + "Get another with `daybook token reset --data DIR` on a server, and use that."
+            )
+        }
         var filed = FiledRecord(record)
+        filed?.endedTokens = ending
         let versions = [log.ledger.rules.version, .newest].map {
             [Setting("rules", number: $0.rawValue)]
         }
@@ -36,6 +51,11 @@ extension Administration {
         ControlPayload.upgrade(applyRules: LogRules.newest.rawValue).append(to: &body)
         let index = log.propose(.upgrade, records: 1, body: body, &turn)
         rulesEntry = index
+        if let last = ending.last {
+            var after: Directory = log.ledger.directory
+            for id in ending { _ = after.apply(.revokeToken(id), at: turn.wall) }
+            log.openCommand = (index, .revokeToken(last), after)
+        }
         compactions.wait(for: index)
         stage = .proposed(index, answer: nil)
         return nil

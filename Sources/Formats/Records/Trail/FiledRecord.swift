@@ -16,6 +16,8 @@ package struct FiledRecord: Sendable {
     package var application: String?
     package var changes: SettingChanges?
     package var origin: RecordOrigin?
+    /// The tokens that end as a result of the change.
+    package var endedTokens: [TokenID] = []
 
     package init(_ action: String, subject: String, writtenBy: String) {
         (self.action, self.subject, self.writtenBy) = (action, subject, writtenBy)
@@ -58,6 +60,10 @@ package struct FiledRecord: Sendable {
         }
         if let changes {
             members.append(Array(#""changes":"#.utf8) + changes.json(hasValues: hasValues))
+        }
+        if hasValues, !endedTokens.isEmpty {
+            let ids = endedTokens.map { "\"\($0)\"" }.joined(separator: ",")
+            members.append(Array(#""ended_tokens":[\#(ids)]"#.utf8))
         }
         let joined = members.filter { !$0.isEmpty }.joined(separator: ",".utf8)
         return RecordEncoder.administration(

@@ -23,7 +23,7 @@ import { offerRevocation } from "./tokens.js";
  */
 
 export const RECORDS = ["client", "employee", "liaison"];
-export const RECORDS_NOTE = "By default, a “liaison” can read events, a “client” can record events, and an “employee” can read, record and correct events.";
+export const RECORDS_NOTE = "By default, a “liaison” can read events, a “client” can record events and read their own, and an “employee” can read, record and correct events.";
 /** 32 characters that are hard to confuse, so that each takes five random bits. */
 const PASSWORD_CHARACTERS = "abcdefghijkmnpqrstuvwxyz23456789";
 
@@ -43,7 +43,7 @@ function describe(user, given, members, { roles, provider }) {
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
   const mayRegister = user && !user.suspended && !user.records?.length;
-  return [members.records?.length === 0 && (mayRegister ? `${name} may still register as a client of every application, unless you tick a box under “Kind of user” or choose No access.`
+  return [members.records?.length === 0 && (mayRegister ? `${name} may still register as a client, unless you tick a box under “Kind of user” or choose No access.`
     : `${name} cannot log in until you tick a box under “Kind of user”.`),
   level === CLUSTER_AUDITOR.value && `${name} logs in to ${application}, and can read and export the events of every application.`,
   user && title && "This replaces the access that they were given here, in all applications.",
@@ -63,7 +63,7 @@ function describe(user, given, members, { roles, provider }) {
 function changesOnlyRoles(users, roles) {
   const self = users.find((user) => user.email === who().email);
   const given = [...self?.roles ?? [], ...self?.mapped_roles ?? []];
-  const held = roles.filter((role) => role.application === who().application && (given.includes(`${role.application}/${role.slug}`) || (!self?.assigned_roles_only && self?.records?.includes(role.slug))))
+  const held = roles.filter((role) => role.application === who().application && (given.includes(`${role.application}/${role.slug}`) || (!self?.assigned_roles_only && !role.assigned_only && self?.records?.includes(role.slug))))
     .flatMap((role) => role.permissions);
   return held.includes("*") && !held.includes("users/update") && !held.includes("users/*");
 }
@@ -214,7 +214,7 @@ async function update(user, members, roles, endsAccess) {
 
 /** @param {Row} user @param {People} people */
 export async function deleteUser(user, { provider }) {
-  const question = `Delete ${user.email}? They are logged out at once. Their events stay, but no longer show who recorded them. To keep the name, choose Change and then No access.`;
+  const question = `Delete ${user.email}? They are logged out at once, and administrator's tokens that they made end. Their events stay, but no longer show who recorded them. To keep the name, choose Change and then No access.`;
   const warning = provider ? make("p", { class: "warn" }, "Their next single sign-on creates the user again, if one of their groups gives a role. No access prevents that.") : undefined;
   if (!await agreed(question, "Delete", warning)) return false;
   const { active_tokens: tokens } = await call("users/delete", { id: user.id });

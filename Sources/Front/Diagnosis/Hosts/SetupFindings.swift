@@ -24,7 +24,8 @@ package enum SetupFindings {
             meaning:
                 "No event is lost, and the host copies the log from the others. If you did not "
                 + "empty the volume, check its mount. For 24 hours, another empty volume waits for "
-                + "`daybook member delete`. The old volume's token works until `daybook token delete`. "
+                + "`daybook member delete`. The old volume's token is revoked. The log of the leader's "
+                + "host names the tokens that were made with it, which still work. "
                 + "This finding ends after an hour.",
             command: "")
     }

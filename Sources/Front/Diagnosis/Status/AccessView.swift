@@ -4,6 +4,9 @@ package struct AccessView: StatusObject {
     package var tokensReachingAll: NameList = .init()
     package var rolesReachingAll: NameList = .init()
     package var mayRegister: NameList = .init()
+    /// What finishing the upgrade takes away; nil if there is nothing of the kind.
+    package var tokensEndingAtUpgrade: NameList?
+    package var rolesNarrowingAtUpgrade: NameList?
 
     package init() {}
 
@@ -12,6 +15,8 @@ package struct AccessView: StatusObject {
         coder.member("tokens_reaching_all", &tokensReachingAll)
         coder.member("roles_reaching_all", &rolesReachingAll)
         coder.member("may_register", &mayRegister)
+        coder.optional("tokens_ending_at_upgrade", &tokensEndingAtUpgrade)
+        coder.optional("roles_narrowing_at_upgrade", &rolesNarrowingAtUpgrade)
     }
 }
 

@@ -1,5 +1,6 @@
 import Bytes
 package import HTTPWire
+import Records
 
 /// Finds the route of a request, and lists what follows from the routes. It names none itself.
 package final class Router: Sendable {
@@ -28,7 +29,7 @@ package final class Router: Sendable {
         services = Self.distinct(needed.map(\.resource))
         names = Self.distinct(needed.map { "\($0.resource)/\($0.action)" })
         operations = PermittedOperation.all(of: routes.filter { $0.access != .pingKey })
-        var grantable: Set<String> = ["*"]
+        var grantable: Set<String> = ["*", Permission.readOwn]
         grantable.formUnion(PermittedOperation.partial.map { "\($0.resource)/\($0.action)" })
         for route in routes where route.access == .credential || route.options.contains(.grantable)
         {

@@ -33,6 +33,23 @@ enum AccessStatus {
         return view
     }
 
+    /// Adds what finishing the upgrade from these rules takes away, with all names.
+    static func addWithdrawals(_ directory: Directory, rules: LogRules, to view: inout AccessView) {
+        func list(_ names: [String]) -> NameList? {
+            names.isEmpty ? nil : NameList(count: names.count, first: names)
+        }
+        if !rules.endsTokensWithMakers {
+            view.tokensEndingAtUpgrade = list(
+                directory.orphanedTokens().compactMap(directory.token).map {
+                    MadeTokens.name($0, in: directory)
+                })
+        }
+        if !rules.limitsClients {
+            view.rolesNarrowingAtUpgrade = list(
+                directory.wideClientRoles.map { "\($0.application)/\($0.slug)" })
+        }
+    }
+
     static func name(_ token: TokenRow) -> String {
         token.name.isEmpty ? "\(token.id)" : "\(token.id) (\(token.name))"
     }

@@ -1,7 +1,7 @@
 import JSON
 import Ledger
 package import PeerWire
-import Records
+package import Records
 
 /// Responses to what the cluster replied to a command or a fetch.
 package enum ClusterResponse {
@@ -19,7 +19,8 @@ package enum ClusterResponse {
 
     /// `wasSo`: no earlier attempt of this command may have begun.
     package static func response(
-        _ outcome: ClusterReply.Outcome, wasSo: Bool, requestID: String, _ state: GatewayState
+        _ outcome: ClusterReply.Outcome, wasSo: Bool, author: TokenID? = nil,
+        at time: Timestamp = .absent, requestID: String, _ state: GatewayState
     ) -> Response {
         switch outcome {
         case .leads(let node, let term):
@@ -54,7 +55,8 @@ package enum ClusterResponse {
         case .coverage(let page): return CaseHoldJSON.response(page, requestID: requestID)
         case .heldEvents(let events): return HeldEventRoutes.response(events)
         case .retention(let schedule): return RetentionStatusEncoder.response(schedule)
-        case .members(let report): return json(MemberJSON.report(report))
+        case .members(let report):
+            return json(MemberJSON.report(report, for: author, at: time, state))
         case .refused(.notAllowed, let detail):
             let refusal = Refusal(.permissionDenied, detail)
             return state.refuse(refusal, on: .native, requestID: requestID)

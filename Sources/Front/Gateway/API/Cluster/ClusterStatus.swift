@@ -38,6 +38,10 @@ package enum ClusterStatus {
         }
         if let access {
             if access.knowsOwners { addAccess(access, targets, at: time, to: &view) }
+            if var summary = view.access, let rules = ClusterTopology(nodes).leader?.rules.version {
+                AccessStatus.addWithdrawals(access, rules: rules, to: &summary)
+                view.access = summary
+            }
             let awaited = ClusterTopology(nodes).leader?.storage.compaction.removed?.readers ?? []
             view.compaction?.run?.waitedFor = awaited.compactMap { ListedReaders.view($0, access) }
             view.limits = LimitStatus.views(access, nodes, at: time)

@@ -7,7 +7,7 @@ import Records
 enum MemberJSON {
     static let reportSchema: Schema = .object([
         .required("entry", .integer()), .required("voters", .integer()),
-        .required("members", .array(schema)),
+        .required("members", .array(schema)), MadeTokens.endedMember, MadeTokens.member,
     ])
 
     private static let schema: Schema = .named(
@@ -21,7 +21,9 @@ enum MemberJSON {
         ]))
 
     /// The members, as the leader reported them.
-    static func report(_ report: MemberReport) -> [UInt8] {
+    static func report(
+        _ report: MemberReport, for author: TokenID?, at time: Timestamp, _ state: GatewayState
+    ) -> [UInt8] {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("entry", report.index.value, to: &body)
@@ -33,6 +35,10 @@ enum MemberJSON {
             append(member, lastIndex: report.lastIndex, to: &body)
         }
         array.close(to: &body)
+        if let author {
+            MadeTokens.addMembers(
+                ofHostTokens: report.hostTokens, for: author, at: time, state, &object, to: &body)
+        }
         object.close(to: &body)
         return body
     }

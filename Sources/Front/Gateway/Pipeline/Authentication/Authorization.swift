@@ -115,6 +115,7 @@ package enum Authorization {
                     + "\(permission.resource)/\(permission.action).")
         }
         guard authority.permits(permission.resource, permission.action) else {
+            if permission == readEvent, authority.readsOnlyOwnEvents { return }
             let name = "\(permission.resource)/\(permission.action)"
             throw Refusal(
                 .permissionDenied,
@@ -140,6 +141,7 @@ package enum Authorization {
             .permissionDenied, "An application's token must hold events/suppress_alerts by name.")
     }
 
+    static let readEvent: Route.Permission = ("audit_events_fmp", "read")
     static let suppressAlerts: Route.Permission = ("events", "suppress_alerts")
 }
 

@@ -89,6 +89,9 @@ extension EventAccess {
             if state.knowsOwners { try Authorization.requireDeployed(permission, state) }
             try Authorization.authorize(authority, permission)
         }
+        if use == .read, authority.readsOnlyOwnEvents {
+            return try ownEvents(of: authority, state)
+        }
         guard state.knowsOwners, use != .append, use != .appendWithoutAlerts else { return .all }
         let reaches = permissions.map { authority.reach($0.resource, $0.action) ?? .own }
         if use == .completeExport, reaches.contains(.own) {
@@ -109,5 +112,21 @@ extension EventAccess {
         return EventReach(
             auditEvents: isBounded ? .own : reaches[0], administration: reaches[reaches.count - 1],
             of: state.directory?.application(authority.application))
+    }
+
+    private static func ownEvents(
+        of authority: Authority, _ state: GatewayState
+    ) throws(Refusal) -> EventReach {
+        guard let user = authority.user else { throw Refusal(.permissionDenied) }
+        guard state.logRules.limitsClients else {
+            throw Refusal(
+                unfinishedUpgrade: "\(Permission.readOwn) needs `daybook upgrade finish` first.")
+        }
+        let scope: Reach = authority.reaching.contains(Permission.readOwn) ? .all : .own
+        var reach = EventReach(
+            auditEvents: scope, administration: scope,
+            of: state.directory?.application(authority.application))
+        reach.owner = user
+        return reach
     }
 }

@@ -37,7 +37,8 @@ enum ApplicationParameters {
     }
 
     /// The roles of a new application: the standard ones, or those of them that `roles` names, without
-    /// the permissions that `maker` may not grant. nil under log rules without owners.
+    /// the permissions that `maker` may not grant. Records give only roles that are named. nil under log
+    /// rules without owners.
     static func initialRoles(
         of application: String, maker: Authority, _ parameters: inout ParameterReader,
         _ bytes: Span<UInt8>, _ state: GatewayState
@@ -47,13 +48,16 @@ enum ApplicationParameters {
             if names != nil { AccessParameters.requireOwners(for: .roles, &parameters, state) }
             return nil
         }
-        let standard: [RoleRow] = Directory.rolesWithReach(of: application)
+        let standard: [RoleRow] = Directory.standardRoles(of: application, rules: state.logRules)
         if let names, !names.allSatisfy({ name in standard.contains { $0.slug == name } }) {
             parameters.fault(.roles, .unknownID, standard.map(\.slug).joined(separator: ", "))
         }
         return standard.filter { names?.contains($0.slug) ?? true }.map { role in
             var granted: RoleRow = role
             granted.permissions.removeAll { !maker.mayGrant($0) }
+            granted.isAssignedOnly =
+                names == nil && state.logRules.limitsClients
+                && PersonRecords.all.contains { $0.slug == role.slug }
             return granted
         }
     }

@@ -34,6 +34,7 @@ struct UserDifference {
     var applications: [ApplicationDifference] = []
     var keeps: [AccessSource] = []
     var tokens: [TokenRow] = []
+    var endedTokens: [TokenRow] = []
 
     var isLockedOut: Bool { oldLogin.isOpen && !login.isOpen }
     var mayBeLockedOut: Bool { oldLogin.isOpen && login != oldLogin && login == .providerIfMapped }

@@ -79,19 +79,23 @@ struct AccessReport {
         }
     }
 
-    /// Adds the working tokens that were made by those who lose access.
+    /// Adds the tokens that were made by those who lose access: those that end, and those that go on.
     private mutating func addTokens(in scope: DirectoryScope) {
         let offsets = Dictionary(
             uniqueKeysWithValues: users.indices.filter { users[$0].losesAccess }.map {
                 (users[$0].user.id, $0)
             })
         guard !offsets.isEmpty else { return }
-        let directory = comparison.after
+        let (directory, time) = (comparison.before, comparison.time)
         for token in directory.tokenTable.rows(in: .active) where scope.sees(token.application) {
             guard let maker = directory.maker(behind: token.id), let offset = offsets[maker],
-                directory.standing(of: token.id, at: comparison.time) == .usable
+                directory.standing(of: token.id, at: time) == .usable
             else { continue }
-            users[offset].tokens.append(token)
+            if comparison.after.standing(of: token.id, at: time) == .usable {
+                users[offset].tokens.append(token)
+            } else {
+                users[offset].endedTokens.append(token)
+            }
         }
     }
 }

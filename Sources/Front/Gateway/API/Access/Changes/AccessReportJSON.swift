@@ -31,6 +31,7 @@ enum AccessReportJSON {
             .array(
                 .object([.required("way", .words(AccessSource.ways)), .optional("role", .text())]))),
         .required("tokens", .array(.id)), .optional("restore_command", .text()),
+        .optional("ended_tokens", .array(.id)),
     ])
     private static let applicationSchema: Schema = .object([
         .required("application", .text()), .required("gains", .array(.text())),
@@ -95,6 +96,9 @@ enum AccessReportJSON {
             if let role = source.roleName { object.member("role", role, to: &output) }
         }
         object.member("tokens", row.tokens.map(\.id.description), to: &output)
+        if !row.endedTokens.isEmpty {
+            object.member("ended_tokens", row.endedTokens.map(\.id.description), to: &output)
+        }
         if let command = AccessSentences(row: row, operand: "\(row.user.id)", provider: nil)
             .restoreCommand
         {

@@ -40,6 +40,10 @@ struct AccessSentences {
         if row.endedSessions > 0 { sentences.append(.init("is logged out of open sessions")) }
         sentences += rights.map { AccessSentence($0) }
         if row.login.isOpen { sentences += keptAssigned + row.keeps.compactMap(kept) }
+        if !row.endedTokens.isEmpty {
+            let names = Self.list(row.endedTokens.map(AccessStatus.name))
+            sentences.append(.init("made administrator's tokens, which end for good: \(names)"))
+        }
         return sentences + (withTokens ? tokens : [])
     }
 
@@ -67,7 +71,7 @@ struct AccessSentences {
             switch row.login {
             case .password where row.user.records.isEmpty:
                 .init(
-                    "has no record, and may still register as a client, which gives the role client in every application. To give access instead",
+                    "has no record, and may still register as a client, which gives the role client wherever records do. To give access instead",
                     command: giveAccess)
             case .password: .init("can log in with a password")
             case .provider:
@@ -237,7 +241,7 @@ struct AccessSentences {
                 command: "\(update) --access none")
         case .record:
             .init(
-                "still has the role \(name) in every application that has one, by a record. To remove it",
+                "still has the role \(name) wherever a record gives it. To remove it",
                 command: "\(update) --assigned-roles-only")
         }
     }

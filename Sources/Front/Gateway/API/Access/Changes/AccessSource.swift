@@ -6,7 +6,7 @@ enum AccessSource: Hashable {
     case clusterAdministrator
     case assigned(RoleAssignment)
     case group(RoleAssignment)
-    /// A record gives the role of its name in every application.
+    /// A record gives the role of its name in every application, unless that role `isAssignedOnly`.
     case record(String)
 
     static let ways: [String] = ["cluster_administrator", "assigned", "group", "record"]
@@ -52,7 +52,10 @@ enum AccessSource: Hashable {
             RoleRow(application: slug, slug: "", name: "", permissions: ["*"])
         case .assigned(let role), .group(let role):
             role.application == slug ? directory.role(role) : nil
-        case .record(let record): directory.role(RoleAssignment(application: slug, role: record))
+        case .record(let record):
+            directory.role(RoleAssignment(application: slug, role: record)).flatMap {
+                $0.isAssignedOnly ? nil : $0
+            }
         }
     }
 

@@ -35,6 +35,9 @@ enum PermittedReach: String {
             return .oneself
         }
         let authority = credential.authority
+        if permission == Authorization.readEvent, authority.readsOnlyOwnEvents {
+            return .oneself
+        }
         switch ReachEffect(on: permission) {
         case .limitsObjects:
             return try credential.reach(to: permission, state).coversAll ? .all : .own

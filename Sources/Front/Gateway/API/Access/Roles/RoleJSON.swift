@@ -10,6 +10,7 @@ enum RoleJSON {
             .required("application", .text()), .required("slug", .text()),
             .required("name", .text()), .required("permissions", .array(.text())),
             .required("reach", .reach), WidenedAccess.gainsMember, AccessReportJSON.member,
+            .optional("assigned_only", .constant(true)),
             .optional("access", .words(["viewer", "editor", "administrator"])),
         ]))
 
@@ -21,6 +22,7 @@ enum RoleJSON {
         object.member("name", role.name, to: &output)
         object.member("permissions", role.permissions, to: &output)
         object.member("reach", role.reach.slug, to: &output)
+        if role.isAssignedOnly { object.member("assigned_only", true, to: &output) }
         if let level = AccessLevel(role) { object.member("access", level.rawValue, to: &output) }
         access.append(in: &object, to: &output)
         object.close(to: &output)

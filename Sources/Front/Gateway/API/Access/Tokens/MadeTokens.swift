@@ -2,15 +2,16 @@ import JSON
 import Ledger
 import Records
 
-/// The tokens that a user made. They go on working when the user is deleted, suspended or given less access.
+/// The tokens that a user or a host made. Those that outlast their maker are listed when it goes.
 enum MadeTokens {
-    static let member: Schema.Member = .optional(
-        "active_tokens",
-        .array(
-            .object([
-                .required("id", .id), .required("name", .text()), .required("kind", .text()),
-                .required("application", .text()),
-            ])))
+    static let member: Schema.Member = .optional("active_tokens", listSchema)
+    static let endedMember: Schema.Member = .optional("ended_tokens", listSchema)
+
+    private static let listSchema: Schema = .array(
+        .object([
+            .required("id", .id), .required("name", .text()), .required("kind", .text()),
+            .required("application", .text()),
+        ]))
 
     /// nil if a token made it, or its maker is not known.
     private static func user(whoMade token: TokenRow) -> UserID? {
@@ -37,18 +38,50 @@ enum MadeTokens {
     static func addMember(for command: CommandPlan, _ state: GatewayState, to output: inout [UInt8])
     {
         guard case .tokens(let user, let time) = command.reveal, let directory = state.directory,
-            let reader = directory.authority(of: command.command.author, application: "")
+            let scope = scope(of: command.command.author, state)
         else { return }
-        let scope = DirectoryScope(of: reader, "tokens", state)
-        switch scope {
-        case .cluster: guard reader.permits("tokens", "index") else { return }
-        case .applications(let slugs): guard !slugs.isEmpty else { return }
-        }
         output.removeLast()
         JSONWriter.appendRaw(",\"active_tokens\":", to: &output)
+        let rows: [TokenRow] = tokens(of: [user], in: directory).filter {
+            scope.sees($0.application) && directory.standing(of: $0.id, at: time) == .usable
+        }
+        append(rows, to: &output)
+        output.append(UInt8(ascii: "}"))
+    }
+
+    /// Adds the own tokens of a removed host as `ended_tokens`, and the working ones that they made as
+    /// `active_tokens`, as far as `author` may list them.
+    static func addMembers(
+        ofHostTokens ids: [TokenID], for author: TokenID, at time: Timestamp, _ state: GatewayState,
+        _ object: inout JSONObjectWriter, to output: inout [UInt8]
+    ) {
+        guard !ids.isEmpty, let directory = state.directory, let scope = scope(of: author, state)
+        else { return }
+        let own: [TokenRow] = ids.compactMap(directory.token)
+        let made: [TokenRow] = withDescendants(own, in: directory).dropFirst(own.count).filter {
+            scope.sees($0.application) && directory.standing(of: $0.id, at: time) == .usable
+        }
+        object.name("ended_tokens", to: &output)
+        append(own.filter { scope.sees($0.application) }, to: &output)
+        object.name("active_tokens", to: &output)
+        append(made, to: &output)
+    }
+
+    /// nil if the author may list tokens nowhere.
+    private static func scope(of author: TokenID, _ state: GatewayState) -> DirectoryScope? {
+        guard let reader = state.directory?.authority(of: author, application: "") else {
+            return nil
+        }
+        let scope = DirectoryScope(of: reader, "tokens", state)
+        switch scope {
+        case .cluster: return reader.permits("tokens", "index") ? scope : nil
+        case .applications(let slugs): return slugs.isEmpty ? nil : scope
+        }
+    }
+
+    private static func append(_ rows: [TokenRow], to output: inout [UInt8]) {
         var array = JSONArrayWriter(to: &output)
-        for row in tokens(of: [user], in: directory)
-        where scope.sees(row.application) && directory.standing(of: row.id, at: time) == .usable {
+        for row in rows {
             array.element(to: &output)
             var object = JSONObjectWriter(to: &output)
             object.member("id", row.id.description, to: &output)
@@ -58,7 +91,6 @@ enum MadeTokens {
             object.close(to: &output)
         }
         array.close(to: &output)
-        output.append(UInt8(ascii: "}"))
     }
 
     /// The active ones of linked users who are kept out, have no mapped role, or have not signed in for
@@ -82,7 +114,13 @@ enum MadeTokens {
 
     /// Those that the users made, then those that these made, and so on. Revoked ones are included.
     private static func tokens(of users: Set<UserID>, in directory: Directory) -> [TokenRow] {
-        var found = directory.tokens.filter { user(whoMade: $0).map(users.contains) ?? false }
+        let made = directory.tokens.filter { user(whoMade: $0).map(users.contains) ?? false }
+        return withDescendants(made, in: directory)
+    }
+
+    private static func withDescendants(_ first: [TokenRow], in directory: Directory) -> [TokenRow]
+    {
+        var found: [TokenRow] = first
         guard !found.isEmpty else { return [] }
         let byMaker = Dictionary(grouping: directory.tokens, by: \.maker)
         var place = 0
