@@ -2,6 +2,7 @@
 
 import copy
 import shlex
+import shutil
 
 import erasure
 import expiry
@@ -115,6 +116,10 @@ def restore_last_node(world):
 
 
 def restore(world, source, model, until, topology=None):
+    if source != (dated := world.directory / "dated-backups"):
+        # A later restore would repeat their erasures and revocations, which this model forgets.
+        shutil.rmtree(dated, ignore_errors=True)
+        world.backups.pop(dated, None)
     keep_tokens = world.random.random() < 0.75
     options = ["--keep-tokens"] if keep_tokens else []
     world.record.expiries["restored"] += bool(model.expired())

@@ -63,7 +63,10 @@ package enum HistoryCommand {
             var remarks: [String] = removal(row).map { [$0] } ?? []
             let revision: UInt64 = UInt64(row.text("revision", root)) ?? 0
             if row.text("current", root) == "false" {
-                remarks.append("(this start arrived after its stop, and changed nothing)")
+                remarks.append(
+                    row.isTrue("alerts_suppressed", root) || row.isTrue("compacted", root)
+                        ? "(this revision arrived after a newer one, and changed nothing)"
+                        : "(this start arrived after its stop, and changed nothing)")
                 if revision > 0, revision - 1 == earlier.revision { earlier.revision = revision }
             } else if remarks.isEmpty {
                 let values = EventValues(row)

@@ -5,6 +5,12 @@ import SegmentLog
 
 /// The last segment of a restored log while it is made.
 struct OpenSegment {
+    /// The new cluster's administrator, and a secret for salts that all its members have.
+    struct Author {
+        let id: TokenID
+        let secret: [UInt8]
+    }
+
     private let header: SegmentHeader
     /// The entry before the segment; nil in front of the log.
     let before: EntryHeader?
@@ -41,6 +47,26 @@ struct OpenSegment {
     }
 
     mutating func append(_ entry: Entry) { append(entry.header, entry.bytes) }
+
+    /// Appends an entry with an administrative event, behind which `payload` writes its command.
+    @discardableResult
+    mutating func append(
+        _ kind: EntryKind, action: String, subject: String, details: [UInt8], by author: Author,
+        notBefore time: Timestamp = .absent, payload: (inout [UInt8]) -> Void
+    ) -> EntryHeader {
+        var body: [UInt8] = []
+        RecordEncoder.appendAdministration(
+            action: action, subject: subject, details: details, application: "",
+            writtenBy: author.id.description, to: &body)
+        let salts = KeyStream(key: SHA256().hash(author.secret + body))
+        RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
+        payload(&body)
+        let entry = Entry(
+            kind: kind, term: term, after: last ?? before, recordCount: 1,
+            timestamp: max(time, nextTimestamp), body: body)
+        append(entry)
+        return entry.header
+    }
 
     @discardableResult
     mutating func seal(term: Term) -> Entry {

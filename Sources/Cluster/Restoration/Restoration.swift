@@ -17,7 +17,7 @@ package import SegmentLog
 ///
 /// Segments keep the parent's cluster id and entries, so leaves stay what they were; only the state
 /// table behind the last SEAL knows the new cluster. Added are an administrative event that names the
-/// parent, the erasures of newer backups if those are given, and that SEAL.
+/// parent, the `LaterRemovals`, and that SEAL.
 package struct Restoration<Source: Disk, Target: Disk> {
     private let source: Source
     private let target: Target
@@ -27,8 +27,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
     private let until: Sequence?
     private let keepsTokens: Bool
     private let dropsDamaged: Bool
-    private let erasures: LaterErasures?
-    private let stops: [OutboundStop]
+    private let later: LaterRemovals
     private let hash = SHA256()
 
     /// `genesisEntry` founds the new cluster; `until`: events from this sequence on are left out; `isNode`:
@@ -36,10 +35,9 @@ package struct Restoration<Source: Disk, Target: Disk> {
     package init(
         from source: Source, isNode: Bool = false, to target: Target,
         founding genesisEntry: Entry, until: Sequence?, keepsTokens: Bool,
-        dropsDamaged: Bool = false, erasures: LaterErasures? = nil, stops: [OutboundStop] = []
+        dropsDamaged: Bool = false, repeating later: LaterRemovals = .init()
     ) throws(ByteDefect) {
-        self.erasures = erasures
-        self.stops = stops
+        self.later = later
         self.dropsDamaged = dropsDamaged
         self.isNode = isNode
         self.source = source
@@ -61,7 +59,6 @@ package struct Restoration<Source: Disk, Target: Disk> {
         var ledger = log.ledger
         var manifest = Manifest(clusterID: genesis.clusterID)
         var open: OpenSegment?
-        var erasures = erasures
         var kept = KeptEvents(
             until: until ?? parent.nextSequence, retention: ledger.retention,
             lost: LostRevisions(in: log, on: source, until: until))
@@ -70,7 +67,6 @@ package struct Restoration<Source: Disk, Target: Disk> {
             let bytes = try segment(file, descriptor, of: log)
             progress(bytes.count)
             try kept.add(bytes, of: file)
-            try erasures?.find(in: bytes, of: file)
             if let until, descriptor.nextSequence > until {
                 open = try cut(bytes, file, descriptor, at: until)
             } else {
@@ -92,18 +88,15 @@ package struct Restoration<Source: Disk, Target: Disk> {
             expiredEvents: kept.expiredCount - min(loss.eventCount, kept.expiredCount))
         ledger.reopenErasures(of: kept.unremoved, compactedThrough: parent.compactedThrough)
         let lastKeptAt: Timestamp? = end.lastTimestamp.map { max($0, kept.lastPrunedAt ?? $0) }
-        end.append(founding(on: origin, after: end))
-        let author = genesis.administrator.id
-        erasures?.record(in: &end, size: origin.size, by: author, secret: genesisEntry.bytes)
-        for stop in stops {
-            stop.apply(to: &ledger, in: &end, by: author, secret: genesisEntry.bytes)
-        }
+        let author = OpenSegment.Author(id: genesis.administrator.id, secret: genesisEntry.bytes)
+        recordFounding(on: origin, in: &end, by: author)
+        later.record(in: &end, &ledger, before: origin.size, by: author)
         end.seal(term: end.term)
         guard let seal = end.last else { preconditionFailure("a segment without its SEAL") }
         ledger.found(
             genesis, on: seal, segmentCount: Int(manifest.sealCount + end.sealCount),
             keepsTokens: keepsTokens, hasStubs: kept.hasStubs, restoreEvent: origin.size)
-        erasures?.apply(to: &ledger, at: seal, by: author)
+        later.erase(in: &ledger, before: origin.size, at: seal, by: author.id)
         let state = StateTableFile(
             seal: seal.index, bytes: StateTable.encode(ledger, clusterID: genesis.clusterID))
         let descriptor = end.descriptor(state: state, hash)
@@ -220,27 +213,16 @@ package struct Restoration<Source: Disk, Target: Disk> {
 
     /// The first event of the new cluster: which log it continues, and that its administrator's token
     /// is made.
-    private func founding(on parent: Restored.Parent, after end: OpenSegment) -> Entry {
-        let details = parent.details(keepsTokens: keepsTokens)
-        let author = genesis.administrator.id
-        var body: [UInt8] = []
-        RecordEncoder.appendAdministration(
-            action: "cluster-restored", subject: "\(genesis.clusterID.publicName)",
-            details: Array(details.utf8), application: "", writtenBy: author.description,
-            to: &body)
-        // Every member makes this entry by itself: the salt follows from what they all have.
-        hash.begin()
-        hash.update(genesisEntry.bytes)
-        hash.update(Array(details.utf8))
-        RecordEncoder.decide(
-            revision: Revision(1), salts: KeyStream(key: hash.finish()), at: 0, in: &body)
-        DirectoryCommand(
-            request: genesis.clusterID, author: author,
-            change: .createToken(genesis.administrator)
-        ).append(to: &body)
-        return Entry(
-            kind: .directory, term: end.term, after: end.last ?? end.before, recordCount: 1,
-            timestamp: max(genesisEntry.header.timestamp, end.nextTimestamp), body: body)
+    private func recordFounding(
+        on parent: Restored.Parent, in end: inout OpenSegment, by author: OpenSegment.Author
+    ) {
+        let command = DirectoryCommand(
+            request: genesis.clusterID, author: author.id,
+            change: .createToken(genesis.administrator))
+        end.append(
+            .directory, action: Restored.action, subject: "\(genesis.clusterID.publicName)",
+            details: Array(parent.details(keepsTokens: keepsTokens).utf8), by: author,
+            notBefore: genesisEntry.header.timestamp, payload: command.append)
     }
 
     // MARK: - Disks

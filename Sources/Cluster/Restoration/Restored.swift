@@ -7,6 +7,10 @@ import Transparency
 
 /// A description of a restored log.
 package struct Restored: Equatable, Sendable {
+    /// The action of the new cluster's first event, and the member by which it says that no token was kept.
+    static let action: String = "cluster-restored"
+    static let withoutTokens: String = #""tokens_kept":false"#
+
     package let manifest: Manifest
     package let parent: Parent
     package let losses: Losses

@@ -156,7 +156,7 @@ extension Entry {
 
     /// Whether the entry records a restore that kept no tokens.
     fileprivate var voidsCredentials: Bool {
-        let member = Array("\"tokens_kept\":false".utf8)
+        let member = Array(Restored.withoutTokens.utf8)
         return bytes.indices.contains { bytes[$0...].starts(with: member) }
     }
 }

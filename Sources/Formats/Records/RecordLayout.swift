@@ -40,7 +40,8 @@ enum RecordLayout {
     /// Set if the record was posted with `alerts=false`. Used since `LogRules.v4`.
     static let suppressesAlertsFlag: UInt8 = 2
     /// Set if the record reports a script run's start but arrived after the run's stop was
-    /// recorded. Used since `LogRules.v6`.
+    /// recorded. Used since `LogRules.v6`. Such a revision is never current. From `LogRules.v9` on,
+    /// a recovered revision that is older than the current one has the flag too.
     static let lateStartFlag: UInt8 = 4
     /// Set if a compacted record's tombstone holds `StubContent.short` instead of the full content
     /// digest. Used since `LogRules.v6`.

@@ -46,7 +46,6 @@ package struct RecoveryRecord: Equatable, Sendable {
         self.init(
             sequences: Sequence(from)..<Sequence(until), historyEnd: end,
             skipsErasures: json.isTrue("without_erasures", root))
-        clusters = json.texts("clusters", root)
     }
 
     /// The event's details, which are also the body of the request that records it.

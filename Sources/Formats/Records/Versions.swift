@@ -124,6 +124,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var endsTokensWithMakers: Bool { self >= .v9 }
     /// A user may be limited to their own events, and a role to those who are assigned it.
     package var limitsClients: Bool { self >= .v9 }
+    /// Every leader knows a submitted record's `RecoveredMark`.
+    package var placesRecoveredRevisions: Bool { self >= .v9 }
 
     /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
     package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {

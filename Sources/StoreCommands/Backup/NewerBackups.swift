@@ -15,15 +15,16 @@ extension OpenedBackup {
     /// The dated backup that was chosen, or else the path as the user gave it.
     package var chosenPath: String { directory.isBackup && directory.tar == nil ? filesPath : name }
 
-    /// The directories of the dated backups that were made after this one, the newest first.
-    package var newerBackups: [String] {
-        guard directory.isBackup, let own = try? Paths.resolved(filesPath) else { return [] }
+    /// The dated backups beside this one that may know more, by series and the newest first.
+    package var otherSeries: [[String]] {
+        guard directory.isBackup, directory.tar == nil, let own = try? Paths.resolved(filesPath)
+        else { return [] }
         let parent = SmallFile.parent(of: own)
-        let paths = Generations.list(parent).map { "\(parent)/\($0.name)" }
-        // A backup whose marker is damaged is not listed, so its date counts.
-        guard let index = paths.firstIndex(of: own) else {
-            return directory.tar == nil ? paths.filter { $0 > own }.reversed() : []
+        let all = Generations.list(parent).map {
+            (path: "\(parent)/\($0.name)", series: $0.marker.clusterID)
         }
-        return paths[(index + 1)...].reversed()
+        let series = Dictionary(grouping: all.reversed(), by: \.series).values
+        return series.map { Array($0.map(\.path).prefix { $0 != own }) }.filter { !$0.isEmpty }
+            .sorted { $0[0] > $1[0] }
     }
 }

@@ -21,7 +21,7 @@ struct ClusterRestoreSteps {
         let address = members.first { $0.id == directory.identity?.nodeID }?.address ?? "HOST:PORT"
         let restore =
             DamageAdvice.replacement(of: root, from: backup)
-            + " --apply-erasures --members \(ShellWord.quoted("1=\(address)"))"
+            + " --members \(ShellWord.quoted("1=\(address)"))"
         let join =
             Installation.local.joinsByList
             ? "Then empty the data directory of each other host, and start it: it joins by itself."
@@ -41,12 +41,13 @@ struct ClusterRestoreSteps {
         let (data, old) = (ShellWord.quoted(path), ShellWord.quoted(path + ".old"))
         let restore =
             "mv -T \(data) \(old) && daybook restore \(ShellWord.quoted(backup)) --data \(data) "
-            + "--genesis new-genesis --node \(directory.identity.map { "\($0.nodeID)" } ?? "ID") --keep-tokens"
-        return "Here run `\(found)`, and `\(restore)`. Copy the backup, new-genesis and "
+            + "--genesis new-genesis --node \(directory.identity.map { "\($0.nodeID)" } ?? "ID") --keep-tokens "
+            + "--old-store \(old)"
+        return "Here run `\(found)`, and `\(restore)`. Copy the backups, \(old), new-genesis and "
             + "new-genesis.\(FileName.logKey) to the other nodes, and run the second command there, "
-            + "with their own directory and --node. On every host, copy the two files over the "
-            + "present genesis and \(StoredFile.keyCopyName), and start Daybook. Erased events can "
-            + "be read until you run `daybook recover \(old) --data \(data) --token-file "
-            + "new-admin-token` here. Afterwards remove the old directories, which erasures do not reach."
+            + "with their own directory and --node, and that copy as --old-store. On every host, copy "
+            + "the two files over the present genesis and \(StoredFile.keyCopyName), and start Daybook. "
+            + "Then run `daybook recover \(old) --data \(data) --token-file new-admin-token` here. "
+            + "Afterwards remove the old directories, which erasures do not reach."
     }
 }

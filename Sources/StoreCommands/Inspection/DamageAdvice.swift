@@ -262,7 +262,7 @@ struct DamageAdvice {
             let restore = Self.replacement(of: directory.serveRoot ?? directory.home, from: backup)
             return (
                 "\(loss.text) A backup from before the file's last compaction or erasure has its events under "
-                    + "another name. To keep them, stop Daybook, run `\(restore) --apply-erasures`, and then the "
+                    + "another name. To keep them, stop Daybook, run `\(restore)`, and then the "
                     + "`daybook recover` that it prints. Otherwise give them up. That last resort is `\(last.command)`.",
                 ""
             )

@@ -29,10 +29,10 @@ package struct DifferenceSummary {
 
     package init(_ path: String, _ found: StoreDifference) {
         let (events, revisions) = found.missing
-        let holds = found.cases.map(Self.name) + found.holds.map { "event \($0.id)" }
-        let revoked =
-            found.revokedTokens.map { "token \($0.name.isEmpty ? "\($0.id)" : $0.name)" }
-            + (found.deletedUsers + found.suspendedUsers).map { "user \($0.email)" }
+        let holds = found.withdrawals.filter { $0.kind == .hold }.map(\.name)
+        let revoked = found.withdrawals.filter { $0.kind != .hold }.map {
+            "\($0.kind == .token ? "token" : "user") \($0.name)"
+        }
         let due = found.erasures.filter { $0.undoneID == nil }
         let readable = due.compactMap(\.id)
         self.path = path
@@ -77,7 +77,7 @@ package struct DifferenceSummary {
                     + "damaged, or expired. If you need them: \(copying)",
             undone.isEmpty
                 ? nil
-                : "\(Counted.text(undone.count, "erasure")) that a restore has undone: "
+                : "\(Counted.text(undone.count, "erasure")) that --without-erasures has undone: "
                     + "\(undone.joined(separator: ", ")). These events stay, unless you `daybook erase` them again",
             found.recordErasureCount == 0
                 ? nil

@@ -23,11 +23,13 @@ package struct OldStores {
         try? StoredLog(on: store.disk, isNode: !store.isBackup)
     }
 
-    /// Compares `store` with those that are set aside in `root`, and with `backups`. `flags` end the command.
+    /// Compares `store` with those that are set aside in `root`, and with `backups` and `named`. `flags` end the command.
     package init(
-        beside store: StoreDirectory?, in root: String, backups: [StoreDirectory], flags: String
+        beside store: StoreDirectory?, in root: String, backups: [StoreDirectory],
+        named: [StoreDirectory], flags: String
     ) {
-        let stores = Self.list(in: root).reversed() + backups
+        let elsewhere = backups + named
+        let stores = Self.list(in: root).reversed() + elsewhere
         guard !stores.isEmpty else { return }
         let present = store.flatMap(Self.read)
         var related: [(store: StoreDirectory, log: StoredLog<DirectoryDisk>)] = []
@@ -52,7 +54,9 @@ package struct OldStores {
                 found.map { DifferenceSummary(store.path, $0.stores[index]) }
                 ?? DifferenceSummary(store.path, "cannot be compared")
             if !summary.text.isEmpty { summaries.append(summary) }
-            if store.isBackup, summary.hasRecoverable { words.append(store.path) }
+            if summary.hasRecoverable, elsewhere.contains(where: { $0.path == store.path }) {
+                words.append(store.path)
+            }
         }
         guard summaries.contains(where: \.hasRecoverable) else { return }
         command = "daybook recover " + words.map(ShellWord.quoted).joined(separator: " ") + flags

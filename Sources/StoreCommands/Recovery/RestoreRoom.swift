@@ -88,10 +88,11 @@ package struct RestoreRoom {
         let kept = [StoredFile.tlsFolder, StoredFile.targetKeyName, StoredFile.httpsOnlyName]
             .map { "\(root)/\($0)" }.filter { SmallFile.exists($0) }.map { ShellWord.quoted($0) }
         let copy = kept.isEmpty ? "" : "run `cp -a \(kept.joined(separator: " ")) NEW`, "
-        let start = "\(repetition) as --data NEW, \(copy)and start Daybook on NEW"
+        let start = "\(copy)and start Daybook on NEW"
         guard let old = try? StoreDirectory(root), !Links.areSame(old.disk.path, source.disk.path)
-        else { return start }
-        return "\(start). `daybook recover \(ShellWord.quoted(root)) --data NEW` then brings back "
-            + "the present store's newer events and erasures"
+        else { return "\(repetition) as --data NEW, \(start)" }
+        return "\(repetition) as --data NEW, with --old-store \(ShellWord.quoted(root)), \(start). "
+            + "`daybook recover \(ShellWord.quoted(root)) --data NEW` then brings back "
+            + "the present store's newer events"
     }
 }

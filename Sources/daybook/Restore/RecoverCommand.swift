@@ -20,7 +20,7 @@ enum RecoverCommand {
                 After an interruption, run it again.
 
                 The events raise no alerts, and get a new sequence, time of recording and writer.
-                The revision that was posted last stays current, and erased events stay erased.
+                Only the revision that was posted last can become current. Erased events stay erased.
                 Other administrative changes are only listed.
                 """,
             flags: Flag.connection + [
@@ -68,24 +68,17 @@ enum RecoverCommand {
         let skipsErasures = try !plan.erasures.isEmpty && !wantsErasures(arguments)
         do {
             if skipsErasures { plan = try sources.compare(through: end, skipsErasures: true) }
-            try recovery.repeatChanges(plan, erases: !skipsErasures)
+            try recovery.repeatChanges(plan)
             if !arguments.isSet("without-events"), !recovery.hasLiveDroppedSink {
-                try reading { try recovery.postMissing(plan.difference.events) }
-                if recovery.end > 0 {
-                    plan = try sources.compare(through: recovery.end, skipsErasures: skipsErasures)
-                }
-                try reading { try recovery.postDisplaced(plan.difference.events) }
+                try reading { try recovery.postMissing(plan) }
                 StandardStream.output.write(try reading(plan.remarks))
             }
-            try recovery.record(
-                plan.difference.events.record(
-                    through: Sequence(recovery.end), skipsErasures: skipsErasures))
+            try recovery.record(plan, skipsErasures: skipsErasures)
         } catch {
             let failure = (error as? ServiceRefusal)?.failure ?? error as? CommandFailure
             throw CommandFailure(
                 failure?.code ?? .local,
-                "\(failure ?? error). The recovery is unfinished, and older revisions may be current "
-                    + "until you run the command again")
+                "\(failure ?? error). The recovery is unfinished: run the command again")
         }
         StandardStream.output.write(recovery.text)
         return recovery.refusedCount + sources.unreadableCount == 0 ? .done : .refused
@@ -101,7 +94,7 @@ enum RecoverCommand {
         do { return try work() } catch is RestorationFailure {
             throw CommandFailure(
                 .local,
-                "a file cannot be read, or was just compacted: run `daybook doctor` on each store")
+                "a file cannot be read: run `daybook doctor` on each old store")
         }
     }
 }

@@ -10,17 +10,17 @@ import StoreCommands
 /// The requests of `daybook recover`. One that is refused is named, and stops no other.
 struct Recovery {
     private let client: HTTPClient
-    private var batch: [[UInt8]] = []
+    private var batch: [(row: [UInt8], isOpenRun: Bool)] = []
     private var batchBytes: Int = 0
     private var recordedCount: Int = 0
-    private var displacedCount: Int = 0
     private var changeCount: Int = 0
     private var warnings: Warnings = .init()
     /// Whether a sink could not be paused, and would deliver the recovered events.
     private(set) var hasLiveDroppedSink: Bool = false
     private(set) var refusedCount: Int = 0
-    /// The sequence after the newest revision that a response has named; 0 without one.
-    private(set) var end: UInt64 = 0
+    /// The first and last sequence of the revisions that were posted, and users' open runs among them.
+    private var posted: ClosedRange<Sequence>?
+    private var openRuns: [Sequence] = []
 
     init(_ client: HTTPClient) { self.client = client }
 
@@ -29,9 +29,6 @@ struct Recovery {
             + Counted.text(
                 changeCount, "erasure, hold or revocation", "erasures, holds and revocations")
             + "\n"
-            + (displacedCount == 0
-                ? ""
-                : "recorded the newest revision of \(Counted.text(displacedCount, "event")) again, to keep it current\n")
             + (refusedCount == 0
                 ? ""
                 : "\(refusedCount) refused: keep the old store, remove the cause, and run the command again\n")
@@ -39,7 +36,7 @@ struct Recovery {
 
     /// Nothing is posted before the sinks are paused. Erasures come before the holds that were added
     /// after them, and that would refuse them.
-    mutating func repeatChanges(_ plan: RecoveryPlan, erases: Bool) throws {
+    mutating func repeatChanges(_ plan: RecoveryPlan) throws {
         for found in plan.difference.stores {
             for stop in found.stops {
                 if try send(stop.request, about: stop.sender) {
@@ -48,21 +45,17 @@ struct Recovery {
                     hasLiveDroppedSink = true
                 }
             }
-            try repeatRevocations(found)
         }
-        if erases {
-            try repeatErasures(plan)
-        } else if case let count = plan.erasures.count, count > 0 {
-            Warnings.print(
-                "warning: clients can still post \(Counted.text(count, "erased event")) again, which only "
-                    + "the old store had. To prevent that, run `daybook recover` on the server's directory without the flag"
-            )
-        }
-        for found in plan.difference.stores { try repeatHolds(found) }
+        let withdrawals = plan.difference.stores.flatMap(\.withdrawals)
+        for one in withdrawals where one.kind != .hold { try send(one) }
+        try repeatErasures(plan)
+        for one in withdrawals where one.kind == .hold { try send(one) }
     }
 
-    /// An older gateway cannot record the recovery, which costs no event.
-    func record(_ record: RecoveryRecord) throws {
+    /// A refusal to record the recovery costs no event.
+    func record(_ plan: RecoveryPlan, skipsErasures: Bool) throws {
+        let record = plan.difference.events.record(
+            posted: posted, postedRuns: openRuns, skipsErasures: skipsErasures)
         guard !record.sequences.isEmpty || record.skipsErasures else { return }
         do throws(CommandFailure) {
             let request = IdempotentRequest.post("/v1/cluster/recoveries", record.details)
@@ -71,16 +64,6 @@ struct Recovery {
             guard error.code == .refused else { throw error }
             Warnings.print(
                 "warning: the recovery is not recorded as an administrative event: \(error)")
-        }
-    }
-
-    private mutating func repeatRevocations(_ found: StoreDifference) throws {
-        for token in found.revokedTokens {
-            try send("/api/v1/tokens/revoke", [("id", "\(token.id)")])
-        }
-        for user in found.deletedUsers { try send("/api/v1/users/delete", [("id", user.email)]) }
-        for user in found.suspendedUsers {
-            try send("/api/v1/users/update", [("id", user.email), ("access", "none")])
         }
     }
 
@@ -107,23 +90,28 @@ struct Recovery {
         refusedCount += erasure.refused.count
     }
 
-    private mutating func repeatHolds(_ found: StoreDifference) throws {
-        for hold in found.holds {
-            try send("/v1/holds", [("unique_id", hold.id), ("reason", hold.reason)])
-        }
-        for hold in found.cases {
+    private mutating func send(_ withdrawal: RepeatedChange) throws {
+        let text = { (bytes: [UInt8]) in String(decoding: bytes, as: UTF8.self) }
+        switch withdrawal.change {
+        case .revokeToken(let id): try send("/api/v1/tokens/revoke", [("id", "\(id)")])
+        case .directory(.deleteUser): try send("/api/v1/users/delete", [("id", withdrawal.name)])
+        case .directory(.updateUser):
+            try send("/api/v1/users/update", [("id", withdrawal.name), ("access", "none")])
+        case .addHold(let id, let reason):
+            try send("/v1/holds", [("unique_id", text(id.uniqueID)), ("reason", reason)])
+        case .addCaseHold(let hold):
             let scope = hold.scope
             try send(
                 "/v1/case-holds",
                 [
-                    ("name", String(decoding: hold.name, as: UTF8.self)), ("reason", hold.reason),
-                    ("application", scope.owner),
-                    ("script_name", scope.scriptName.map { String(decoding: $0, as: UTF8.self) }),
+                    ("name", text(hold.name)), ("reason", hold.reason),
+                    ("application", scope.owner), ("script_name", scope.scriptName.map(text)),
                     ("recorded_since", scope.recordedSince.map(RFC3339.text)),
                     ("recorded_until", scope.recordedUntil.map(RFC3339.text)),
                     ("since", scope.startedSince.map(RFC3339.text)),
                     ("before", scope.startedBefore.map(RFC3339.text)),
                 ])
+        default: preconditionFailure("a recovery does not repeat \(withdrawal.kind)")
         }
     }
 
@@ -147,33 +135,28 @@ struct Recovery {
         }
     }
 
-    mutating func postMissing(_ events: LaterEvents<DirectoryDisk>) throws {
-        try events.forEachMissing { recordedCount += try add($0) }
-        recordedCount += try flush()
-    }
-
-    /// `expected_revision` refuses a revision if a client has posted a newer one meanwhile.
-    mutating func postDisplaced(_ events: LaterEvents<DirectoryDisk>) throws {
+    /// The leader keeps a revision from becoming current if a client has posted a newer one meanwhile.
+    mutating func postMissing(_ plan: RecoveryPlan) throws {
         var members = EventMembers()
-        try events.forEachDisplaced { row, highest in
-            _ = members.read(row)
-            members.set("expected_revision", to: Array("\(highest.value)".utf8))
-            displacedCount += try add(members.bytes)
+        try plan.difference.events.forEachMissing { row, highest, isOpenRun in
+            var row = row
+            if let highest, members.read(row) {
+                members.set("expected_revision", to: Array("\(highest.value)".utf8))
+                row = members.bytes
+            }
+            batch.append((row, isOpenRun))
+            batchBytes += row.count
+            if batch.count >= AppendRun.eventLimit || batchBytes >= AppendRun.byteLimit / 2 {
+                try flush(after: plan.present.nextSequence)
+            }
         }
-        displacedCount += try flush()
+        try flush(after: plan.present.nextSequence)
     }
 
-    /// Returns how many revisions were recorded, as does `flush`.
-    private mutating func add(_ row: [UInt8]) throws -> Int {
-        batch.append(row)
-        batchBytes += row.count
-        return batch.count < AppendRun.eventLimit && batchBytes < AppendRun.byteLimit / 2
-            ? 0 : try flush()
-    }
-
-    private mutating func flush() throws -> Int {
-        var (rows, count) = (batch, 0)
-        (batch, batchBytes) = ([], 0)
+    /// `start` is the end of the log that was compared.
+    private mutating func flush(after start: Sequence) throws {
+        var rows = batch.map(\.row)
+        defer { (batch, batchBytes) = ([], 0) }
         let preview = EventPreview(client: client, waitSeconds: Patience.standardSeconds)
         var order: DateOrder?
         do {
@@ -193,26 +176,28 @@ struct Recovery {
             as: {
                 .events(
                     "/v1/events", body: $0, dateOrder: order, suppressesAlerts: true,
-                    query: ["correct=both"])
+                    query: ["correct=both", "recovered=true"])
             },
             notice: { _ in },
-            settle: { results, _ in count += results.count { take($0.answer) } })
-        return count
+            settle: { results, _ in for result in results { take(result, after: start) } })
     }
 
-    /// True if the revision is new.
-    private mutating func take(_ answer: LineAnswer) -> Bool {
-        switch answer {
-        case .recorded(let sequence, _):
-            end = max(end, sequence &+ 1)
-            return true
-        case .duplicate(let sequence): end = max(end, sequence &+ 1)
+    private mutating func take(_ result: PendingLines.Settled, after start: Sequence) {
+        switch result.answer {
+        // A revision whose response was lost is a duplicate when it is sent again.
+        case .recorded(let number, _), .duplicate(let number):
+            guard case let sequence = Sequence(number), sequence >= start else { return }
+            recordedCount += 1
+            posted =
+                min(
+                    posted?.lowerBound ?? sequence, sequence)...max(
+                    posted?.upperBound ?? sequence, sequence)
+            if batch[result.index].isOpenRun { openRuns.append(sequence) }
         case .refused(let refusal):
             refusedCount += 1
             warnings.printOnce("events were refused: \(refusal)")
         case .erased, .unreadable, .transient, .fatal: break
         }
-        return false
     }
 }
 

@@ -152,10 +152,6 @@ struct RecoveryPlan {
                 "Users cannot end their recovered runs. Post the stops with the application's token",
                 try events.openRunIDs()
             ),
-            (
-                "Warning: these events have an older revision as their current one, because a compaction removed the newest. Have it posted again",
-                try events.outdatedIDs()
-            ),
         ]
         return Self.lines(
             lists.filter { !$1.isEmpty }.map { "\($0): \($1.joined(separator: ", "))" })

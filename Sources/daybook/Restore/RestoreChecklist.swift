@@ -11,9 +11,8 @@ struct RestoreChecklist {
     private static let columns: Int = 100
     /// Further ranges of lost sequences are only counted.
     private static let shownGaps: Int = 10
-    /// Further holds are only counted.
-    private static let shownHolds: Int = 100
 
+    let repeated: [String]
     private(set) var items: [String] = []
     let oldStores: OldStores
 
@@ -23,25 +22,27 @@ struct RestoreChecklist {
         keyPlace: String, isRehearsal: Bool = false, oldStores: OldStores = .init()
     ) {
         self.oldStores = oldStores
+        repeated = source.later.removals.summary
         addDamage(of: restored)
+        add(source.later, after: restored)
         guard !isRehearsal else {
-            items += source.erasures.checklist + [ClusterExamination.rehearsalWarning]
+            items.append(ClusterExamination.rehearsalWarning)
             items.append(
                 "Erasures do not reach this copy, so delete it afterwards. On a spare host with the real "
                     + "settings, first run `systemctl disable --now daybook-serve daybook-backup.timer`."
             )
             return
         }
-        addHistory(of: restored, source.lostNode, source.erasures)
-        if let later = source.erasures.laterRetention { add(later) }
-        items += source.stops.map { "A receiver was dropped after the backup, so \($0.text)." }
+        addHistory(of: restored, source.lostNode)
         addReaders(of: restored)
         addSecrets(of: restored, targetKey: targetKey, keyPlace: keyPlace)
         addSettings(of: restored, hasNewTLS: hasNewTLS)
     }
 
     var text: String {
-        "\nNot restored:\n" + items.map(Self.wrapped).joined() + oldStores.text
+        (repeated.isEmpty ? "" : "\nRepeated, because it happened after the backup:\n")
+            + repeated.map { Self.wrapped($0, after: "  [x]") }.joined() + "\nNot restored:\n"
+            + items.map { Self.wrapped($0, after: "  [ ]") }.joined() + oldStores.text
     }
 
     private var canRecover: Bool { !oldStores.command.isEmpty }
@@ -80,9 +81,7 @@ struct RestoreChecklist {
         if let torn = restored.tornWrite { items.append("\(torn), which was never acknowledged.") }
     }
 
-    private mutating func addHistory(
-        of restored: Restored, _ lostNode: String?, _ offer: ErasureOffer
-    ) {
+    private mutating func addHistory(of restored: Restored, _ lostNode: String?) {
         let end: String = restored.lastRecordedAt.map(RFC3339.text) ?? "the backup"
         if let lostNode {
             items.append(
@@ -124,30 +123,22 @@ struct RestoreChecklist {
         items.append(
             "Compactions after \(end), if any: the expired events and replaced revisions that they "
                 + "removed are readable again, until you compact again.")
-        items += offer.checklist
-        let known =
-            offer.hasReadStore ? "the end of the replaced store, if any" : "the newest backup"
-        items.append(
-            "Erasures after \(offer.accepted == nil ? end : known): those events are "
-                + "readable again. Erase them again. Also repeat the legal holds, token revocations, "
-                + "and changes or deletions of users since the restored state"
-                + (canRecover ? ". `daybook recover` does what is listed below." : "."))
     }
 
-    private mutating func add(_ later: LaterRetention) {
-        let holds = later.cases.map { "case \($0)" } + later.heldIDs.map { "event \($0)" }
-        if !holds.isEmpty {
-            items.append(
-                "Warning: \(Counted.text(holds.count, "legal hold")) added after the backup: "
-                    + holds.prefix(Self.shownHolds).joined(separator: ", ")
-                    + (holds.count > Self.shownHolds ? " and others" : "")
-                    + ". Their events are unprotected until you repeat `daybook hold add`.")
-        }
-        if let policy = later.policy {
-            items.append(
-                "The retention setting made after the backup (\(policy)). Unless that was the mistake, "
-                    + "repeat `daybook retention set` once the holds are in place.")
-        }
+    private mutating func add(_ later: LaterSources, after restored: Restored) {
+        let end = [later.end, restored.lastRecordedAt].compactMap(\.self).max()
+        items.append(
+            "Erasures, legal holds and withdrawals of access after "
+                + "\(end.map(RFC3339.text) ?? "the backup"), where the newest store or backup at hand "
+                + "ends. Repeat any before you let people in, or restore again with --old-store.")
+        items += later.damaged.map { "Those in \($0), as far as it cannot be read." }
+        let undone = later.removals.erasures.all.compactMap(\.undoneID)
+        guard !undone.isEmpty else { return }
+        let names = Set(undone.map { $0.isEmpty ? "Daybook's own records" : $0 }).sorted()
+        items.append(
+            "\(Counted.text(undone.count, "erasure")) that --without-erasures has undone: "
+                + "\(names.joined(separator: ", ")). These stay, unless you `daybook erase` them again."
+        )
     }
 
     private mutating func addReaders(of restored: Restored) {
@@ -220,8 +211,9 @@ struct RestoreChecklist {
                 "Tokens: \(Counted.text(tokens, "token")) of the old cluster and all sessions are "
                     + "no longer valid. Ping keys are tokens too: jobs' ping URLs get 404. Old "
                     + "events show only the id of the token that wrote them, not its name. Create "
-                    + "new tokens and ping keys, or restore again with --keep-tokens to keep both. "
-                    + "With a new token, spooled runs need `daybook run --flush --adopt`.")
+                    + "new tokens and ping keys, or restore again with --keep-tokens to keep both, before any event "
+                    + "is posted. With a new token, spooled runs need `daybook run --flush --adopt`."
+            )
         }
         if case let mails = restored.losses.droppedMails, mails > 0 {
             let chat: String =
@@ -265,8 +257,8 @@ struct RestoreChecklist {
     }
 
     /// One item as lines that fit a terminal.
-    private static func wrapped(_ item: String) -> String {
-        var lines: [String] = ["  [ ]"]
+    private static func wrapped(_ item: String, after box: String) -> String {
+        var lines: [String] = [box]
         for word in Printable.text(item).split(separator: " ") {
             if lines[lines.count - 1].count + 1 + word.count > columns { lines.append("     ") }
             lines[lines.count - 1] += " \(word)"

@@ -23,6 +23,7 @@ enum RestoreCommand {
                 With --replace, NEW is the directory of a stopped `serve`, and may be DIR itself. The store
                 that is there is set aside. Its target key and certificates stay. The command lists what
                 that store and other dated backups have beyond the backup, and how to get it back.
+                Their erasures, holds and withdrawals of access are repeated before the first start.
 
                 If a cluster has lost most of its nodes for good, DIR can also be the data directory of
                 a surviving node, which must be stopped. --genesis, --node and --members are for
@@ -43,7 +44,7 @@ enum RestoreCommand {
                 .value("until", "SEQ", "leave out the events from this sequence number on"),
                 .toggle("keep-tokens", "keep the tokens in the backup valid"),
                 DamagedSource.flag,
-                ErasureOffer.flag,
+            ] + LaterSources.flags + [
                 RestoredTargets.flag,
                 .value("genesis", "FILE", "genesis file of the new cluster, from `init cluster`"),
                 .value("node", "ID", "id of the member to restore (default: 1)"),
@@ -101,6 +102,7 @@ enum RestoreCommand {
                 ? OldStores()
                 : OldStores(
                     beside: try? StoreDirectory(root), in: root, backups: source.otherBackups,
+                    named: source.later.named,
                     flags: (restored.parent.droppedEvents > 0 ? " --without-events" : "")
                         + (arguments.value("genesis") == nil
                             ? " --token-file \(ShellWord.quoted(token))" : "")))
@@ -253,7 +255,7 @@ enum RestoreCommand {
             .refused,
             "\(path) belongs to a restore \(restore), but this is a restore "
                 + "\(restored.name). All members need the same backup, --until "
-                + "and --keep-tokens"
+                + "and --keep-tokens, and the same newer backups and --old-store"
                 + RestoreSource.incomplete(data))
     }
 
@@ -273,7 +275,9 @@ enum RestoreCommand {
             text += "genesis: \(files.genesis)\nadministrator's token: \(files.token)\n"
         }
         if genesis.members.count > 1 {
-            text += "restore the other members from the same backup, with the same options\n"
+            text +=
+                "restore the other members from the same backups, with the same options. Give them "
+                + "a copy of each old store as --old-store\n"
         }
         if files == nil {
             text += "use this genesis for no other restore: two logs would sign under one name\n"
@@ -299,6 +303,7 @@ enum RestoreCommand {
         if let root = restored.parent.root { object.member("parent_root", root, to: &output) }
         restored.parent.loss.addMembers(to: &object, &output)
         object.member("dropped_events", restored.parent.droppedEvents, to: &output)
+        object.member("repeated", checklist.repeated, to: &output)
         object.member("checklist", checklist.items, to: &output)
         let backups = Set(source.otherBackups.map(\.path))
         let lists: [(name: StaticString, isBackup: Bool)] = [

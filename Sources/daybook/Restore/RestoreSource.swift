@@ -15,11 +15,9 @@ import StoreCommands
 final class RestoreSource {
     /// The name of the node whose directory it is; nil for a backup.
     let lostNode: String?
-    let erasures: ErasureOffer
+    private(set) var later: LaterSources
     /// The last backups of other series, and a newer one of this series.
     let otherBackups: [StoreDirectory]
-    /// The changes that keep the new store from sending to receivers which were dropped since.
-    private(set) var stops: [OutboundStop]
     private let path: String
     /// The directory that a failure leaves behind; empty if the command removes it.
     let leftover: String
@@ -57,12 +55,10 @@ final class RestoreSource {
         try room.require(for: backup.directory, until: until)
         self.room = room
         self.dropsDamaged = dropsDamaged
-        let replaced = replacement?.oldStores(beside: backup.directory) ?? []
+        later = try LaterSources(
+            after: backup, replaced: replacement?.oldStores(beside: backup.directory) ?? [],
+            arguments)
         otherBackups = backup.otherBackups
-        let decisions = EarlierDecisions(for: backup.directory, in: replaced + otherBackups)
-        stops = decisions.stops
-        erasures = try ErasureOffer(
-            backup, oldLogs: replaced.map(\.disk.path), undone: decisions.undoneErasures, arguments)
         isOpen = true
         self.path = path
         leftover = replacement == nil ? output : ""
@@ -104,12 +100,11 @@ final class RestoreSource {
 
     /// Writes the log of the cluster that `genesis` founds, without an identity. Durable on return.
     func restore(into target: DirectoryDisk, founding genesis: Entry) throws -> Restored {
-        // All members must make the same log, and they may see different old stores.
-        if try Genesis(genesis).members.count > 1 { stops = [] }
+        if !keepsTokens { later.removals.forgetCredentials() }
         let restoration: Restoration<DirectoryDisk, DirectoryDisk> = try Restoration(
             from: backup.directory.disk, isNode: lostNode != nil, to: target, founding: genesis,
             until: until.map { Sequence($0) }, keepsTokens: keepsTokens, dropsDamaged: dropsDamaged,
-            erasures: erasures.accepted, stops: stops)
+            repeating: later.removals)
         var progress = ScanProgress("restoring", total: byteCount)
         defer { progress.clear() }
         let restored: Restored

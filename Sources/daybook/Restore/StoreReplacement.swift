@@ -43,8 +43,8 @@ final class StoreReplacement {
 
     /// The stores that may know more than `source`, the newest first.
     func oldStores(beside source: StoreDirectory) -> [StoreDirectory] {
-        guard !isOwn(source) else { return [] }
-        return [old].compactMap(\.self).filter { !$0.isRehearsal } + OldStores.list(in: root)
+        ([old].compactMap(\.self).filter { !$0.isRehearsal } + OldStores.list(in: root))
+            .filter { !Links.areSame($0.disk.path, source.disk.path) }
     }
 
     /// Throws unless a rehearsal may take the old store's place.

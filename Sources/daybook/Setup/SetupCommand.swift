@@ -67,7 +67,7 @@ enum SetupCommand {
                 keyPlace: "beside the genesis file of each gateway",
                 oldStores: OldStores(
                     beside: source.directory, in: Installation.local.dataDirectory,
-                    backups: source.otherBackups,
+                    backups: source.otherBackups, named: source.later.named,
                     flags: " --token-file ADMIN-TOKEN"))
             StandardStream.output.write(
                 "restored from: \(Printable.text(source.chosenPath))\n" + checklist.text)
@@ -85,7 +85,8 @@ enum SetupCommand {
         guard arguments.origins["target-key"] != .flag else {
             throw UsageError("--target-key needs --restore")
         }
-        for flag in [DamagedSource.flag, ErasureOffer.flag] where arguments.isSet(flag.name) {
+        for flag in [DamagedSource.flag] + LaterSources.flags
+        where arguments.value(flag.name) ?? "false" != "false" {
             throw UsageError("--\(flag.name) needs --restore")
         }
         guard arguments.value("until") == nil, !arguments.isSet("keep-tokens") else {
@@ -224,9 +225,8 @@ extension SetupCommand {
                 .value("until", "SEQ", "with --restore: leave out events from this sequence on"),
                 .toggle("keep-tokens", "with --restore: keep the old cluster's tokens valid"),
                 DamagedSource.flag,
-                ErasureOffer.flag,
                 RestoredTargets.flag,
-            ],
+            ] + LaterSources.flags,
             examples: [
                 "daybook setup --hosts db1.example.com,db2.example.com,db3.example.com --out setup",
                 "daybook setup --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --port 8400",

@@ -1,7 +1,6 @@
 """Restoring an older dated backup, and the erasures of the newer ones."""
 
 import json
-import pty
 import shutil
 
 import pytest
@@ -59,20 +58,18 @@ def is_stored(box, text):
 
 
 class TestLaterErasures:
-    def test_without_the_flag_they_are_only_named(self, box, older):
-        assert "no newer dated backup" in restore(box, older.parent, "--apply-erasures")
-        said = restore(box, older)
-        assert f"followed by {(box.root / 'erasures').read_text()} erasures" in said and "--apply-erasures" in said, said
+    def test_the_flag_undoes_them_and_is_recorded(self, box, older):
+        said = restore(box, older, "--without-erasures")
+        assert "has undone: Daybook's own records, lovelace-1." in said, said
         with box.serving(box.root / "data"):
-            assert "lovelace second" in str(rows(box))
+            record(box, "lovelace-2")
+            found = rows(box)
+            assert "lovelace second" in str(found) and "lovelace-2" not in str(found)
+            assert "cluster/decline_erasures" in [row.get("action") for row in found]
 
-    @pytest.mark.parametrize("answer", [b"y\n", b"n\n"])
-    def test_a_terminal_is_asked(self, box, older, answer):
-        keyboard, terminal = pty.openpty()
-        with open(keyboard, "wb", buffering=0) as typed, open(terminal, "rb") as stdin:
-            typed.write(answer)
-            said = restore(box, older, stdin=stdin)
-        assert "[y/n]" in said and ("erased here too" in said) == (answer == b"y\n")
+    @pytest.mark.parametrize("flags", [("--apply-erasures=false",), ("--apply-erasures", "--without-erasures")])
+    def test_only_that_flag_undoes_them(self, box, older, flags):
+        assert "give only --without-erasures" in restore(box, older, *flags)
 
     def test_an_unreadable_newer_backup_is_named(self, box, older):
         copy = box.fresh("copy")
@@ -80,12 +77,12 @@ class TestLaterErasures:
         for file in (copy / "latest").iterdir():
             if file.name != "backup":
                 file.unlink()
-        assert "which cannot be read" in restore(box, copy / older.name, "--apply-erasures")
+        assert "as far as it cannot be read" in restore(box, copy / older.name)
 
-    @pytest.mark.parametrize("flags", [("--until", "2"), ()], ids=["cut", "whole"])
+    @pytest.mark.parametrize("flags", [("--until", "2"), ("--apply-erasures",)], ids=["cut", "whole"])
     def test_applied_erasures_hide_close_and_remove_the_events(self, box, older, flags):
         """The second restore also meets the backup of the first, which lacks the export's record."""
-        restore(box, older, "--apply-erasures", *flags)
+        assert f"[x] {(box.root / 'erasures').read_text()} erasures of" in restore(box, older, *flags)
         with box.serving(box.root / "data"):
             found = rows(box)
             assert "lovelace" not in str(found) and "kept" in [row.get("unique_id") for row in found]
@@ -109,8 +106,8 @@ def test_the_erasures_of_the_replaced_store_are_applied(box):
         for held in (("kept",), ("--case", "tax")):
             box.run("hold", "add", *held, "--reason", "audit").expect(0)
         box.run("retention", "set", "--policy", "expire:30", "--every", "24h", "--confirm").expect(0)
-    done = box.run("restore", backup, "--data", data, "--replace", "--apply-erasures").expect(0)
-    for text in ("followed by 1 erasure", "case tax, event kept", "backup (expire:30)", "end of the replaced store"):
+    done = box.run("restore", backup, "--data", data, "--replace").expect(0)
+    for text in ("[x] 1 erasure of", "Legal holds: case tax, event kept.", "retention/set"):
         assert text in " ".join(done.stdout.split())
     with box.serving(data):
         assert [row["unique_id"] for row in rows(box) if row.get("script_name")] == ["kept"]

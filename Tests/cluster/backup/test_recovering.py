@@ -25,6 +25,14 @@ def back_up(server):
     server.run("backup", server.directory / "backup")
 
 
+def replace_unseen(server):
+    """Restores while the old store is out of sight. Returns the words of the command that recovers it."""
+    server.stop()
+    old = server.data().rename(server.directory / "old")
+    replace(server)
+    return ["recover", old, "--data", server.data()]
+
+
 def replace(server, *flags):
     """Restores and starts. Returns the output, and the words of the commands in it."""
     server.stop()
@@ -78,15 +86,10 @@ def test_the_printed_steps_join_the_histories(server, seed):
     back_up(server)
     for _ in range(1 + seed % 2):
         history.go_on(25)
-        said, commands = replace(server, *rng.choice([(), ("--apply-erasures",)]))
+        commands = replace(server)[1]
     history.go_on(12)
     for command in rng.sample(commands, len(commands)):
         server.run(*command)
-    for names in re.findall(r"has undone: (.*?)\. These", " ".join(said.split())):
-        for name in names.split(", "):
-            server.run("hold", "delete", name, code=None)
-            history.held.discard(name)
-            server.run("erase", name, "--reason", "request")
     history.assert_whole()
     before = server.replay()
     for command in commands:
@@ -108,10 +111,11 @@ def test_access_and_cases_apply_again_and_nobody_is_alerted(server):
         api(server, "users/update", id="bob@example.com", access="none")
         server.run("hold", "add", "--case", "4711", "--script", "Payroll", "--since", "2026-03-01", "--reason", "audit")
         until(lambda: "Payroll" in str(receiver.taken), TIMEOUT, "the old store's alert")
-        said, (command,) = replace(server)
+        command = replace_unseen(server)
         receiver.taken.clear()
+        said = server.run(*command, "--dry-run").stdout
         assert "1 revision of 1 event" in said and "1 legal hold: case 4711" in said
-        assert "3 revocations: token leaked, user ada@example.com, user bob@example.com" in said
+        assert "3 revocations: token leaked, user " in said and "user ada@" in said and "user bob@" in said
         assert server.ask("GET", "/v1/self", token=leaked).status == 200
         server.run(*command)
         assert server.ask("GET", "/v1/self", token=leaked).status == 401
@@ -143,31 +147,37 @@ def test_runs_keep_their_stops_moments_and_owners(server):
     assert server.append([event("zone", notes=["corrected"])], server.token)[0]["revision"] == 2
 
 
-def test_a_mistaken_erasure_stays_undone_until_its_store_is_named(server):
+@pytest.mark.parametrize("undone_by", ["restore", "recover"])
+def test_a_mistaken_erasure_stays_undone_until_its_store_is_named(server, undone_by):
     server.append([event("erased")], server.token)
     back_up(server)
     server.run("erase", "erased", "--reason", "request", "--wait")
     server.append([event("newer")], server.token)
-    said, (command,) = replace(server)
-    assert "readable again: erased." in said
-    server.run(*command, "--without-erasures")
-    assert "has undone: erased." in server.run(*command).stdout
+    if undone_by == "restore":
+        assert "restore again with --without-erasures" in " ".join(replace(server)[0].split())
+        _, (command,) = replace(server, "--without-erasures")
+        old, flags = min(server.data().glob("set-aside-*")), ()
+    else:
+        command = replace_unseen(server)
+        old, flags = command[1], ("--old-store", command[1])
+        assert "readable again: erased." in server.run(*command, "--without-erasures").stdout
     server.append([event("erased", notes=["corrected"])], server.token)
-    said, (command,) = replace(server, "--apply-erasures")
-    assert "has undone: erased." in said
-    server.run(*command)
-    assert current(server) == {"erased": ["corrected"], "newer": None}
-    server.run("recover", min(server.data().glob("set-aside-*")))
+    for _ in range(2):
+        said, (command,) = replace(server, *flags)
+        assert "has undone: erased." in said
+        server.run(*command)
+        assert current(server) == {"erased": ["corrected"], "newer": None}
+    server.run("recover", old, "--data", server.data())
     assert current(server).keys() == {"newer"}
 
 
-def test_an_erasure_is_applied_by_a_second_restore_before_the_first_was_used(server):
+def test_an_erasure_that_was_undone_and_made_again_stands(server):
     server.append([event("erased")], server.token)
     back_up(server)
-    server.run("erase", "erased", "--reason", "request", "--wait")
-    assert "restore again with --apply-erasures" in " ".join(replace(server)[0].split())
-    replace(server, "--apply-erasures")
-    assert not current(server)
+    for flags in (("--without-erasures",), ()):
+        server.run("erase", "erased", "--reason", "request")
+        replace(server, *flags)
+        assert bool(current(server)) == bool(flags)
 
 
 def test_a_rehearsal_neither_replaces_a_real_store_nor_passes_anything_on(server):
@@ -184,7 +194,7 @@ def test_a_rehearsal_neither_replaces_a_real_store_nor_passes_anything_on(server
     assert server.status()["rehearsal"]
     server.run("erase", "real", "--reason", "practice")
     server.append([event("practice")], server.token)
-    assert replace(server, "--apply-erasures")[1] == []
+    assert replace(server)[1] == []
     assert current(server).keys() == {"real"} and "rehearsal" not in server.status()
 
 

@@ -110,8 +110,10 @@ def test_erased_ids_are_closed_while_clients_post(server):
     names = [f"person-{number}" for number in range(120)]
     server.append([event(name) for name in names], server.token)
     server.call("POST", "/v1/erasures/batch", {"unique_ids": names, "reason": "request"})
-    said, command = replace(server)
-    assert "120 erasures of events that the present store lacks" in said
+    server.stop()
+    command = ["recover", server.data().rename(server.directory / "old"), "--data", server.data()]
+    replace(server)
+    assert "120 erasures of events that the present store lacks" in server.run(*command, "--dry-run").stdout
     post(server, names[0])
     with Load(server.port, server.token, "busy", clients=1) as load:
         load.until_more(5)
@@ -202,7 +204,11 @@ def test_named_stores_give_their_erasures_although_a_set_aside_one_has_them_too(
     copies = [shutil.copytree(server.files(), server.directory / name) for name in ("old-1", "old-2")]
     server.start_all()
     post(server, "later")
+    server.stop()
+    (server.data() / "node").rename(server.directory / "unseen")
     replace(server)
+    shutil.copytree(copies[0], server.data() / "set-aside-2020-01-01T000000Z")
+    assert "person" in current(server)
     server.run("recover", *copies, "--data", server.data())
     assert "person" not in current(server)
 
@@ -216,8 +222,7 @@ def test_backups_are_no_old_stores_in_json(server):
     assert result["old_stores"] == [] and [row["path"] for row in result["other_backups"]] == [str(second)]
 
 
-@pytest.mark.parametrize("flags", [(), ("--apply-erasures",)])
-def test_events_are_recovered_while_the_log_is_ahead_of_the_clock(server, flags):
+def test_events_are_recovered_while_the_log_is_ahead_of_the_clock(server):
     server.advance(1)
     post(server, "early")
     server.stop()
@@ -227,7 +232,7 @@ def test_events_are_recovered_while_the_log_is_ahead_of_the_clock(server, flags)
     back_up(server)
     names = {post(server, name)["unique_id"] for name in "abcde"}
     server.call("POST", "/v1/erasures", {"unique_id": "erased", "reason": "request"})
-    server.run(*replace(server, *flags)[1])
+    server.run(*replace(server)[1])
     assert current(server).keys() == {"early", *names}
 
 
@@ -236,13 +241,10 @@ def test_a_sink_whose_target_has_moved_starts_paused(server):
         server.run("target", "create", name, "--kind", "json", input="http://127.0.0.1:9/old")
         server.run("sink", "create", name, "--kind", "json")
     server.run("monitor", "create", "all", "--all-scripts", "--notify", "json:moved")
-    post(server, "erased")
     back_up(server)
     server.run("target", "update", "moved", input="http://127.0.0.1:9/new")
-    server.call("POST", "/v1/erasures", {"unique_id": "erased", "reason": "request"})
     said = " ".join(replace(server)[0].split())
     assert "the sink moved is paused" in said and "the monitor all is muted" in said and "the sink kept is paused" not in said
-    assert "may send them out at the start" in said
     server.run("sink", "resume", "moved")
     server.run("recover", server.data())
     assert all(sink["state"] != "paused" for sink in server.status()["sinks"])

@@ -221,7 +221,7 @@ class TestRestoreUntil:
                 "subscription reader was cut from",
                 "Secrets of sinks (siem)",
             ),
-            *(f"--until left out {int(old.checkpoint[1]) - 10} events", "Erasures after", "signing key"),
+            *(f"--until left out {int(old.checkpoint[1]) - 10} events", "withdrawals of access after", "signing key"),
             *("--compact-every", "TLS certificates", "Backups: make one", "expired events"),
         ):
             assert text in checklist, f"{text!r} is not in: {checklist}"
@@ -231,7 +231,7 @@ class TestRestoreUntil:
         last = next(row["recorded_at"] for row in cut_short.rows() if row["sequence"] == 9)
         assert f"Events recorded after {last}." in checklist, f"{last} is not in: {checklist}"
         # Erasures are those of the whole backup.
-        assert checklist.split("Erasures after ")[1].split(": ")[0] > last, checklist
+        assert checklist.split("withdrawals of access after ")[1].split(", ")[0] > last, checklist
 
     def test_positions_beyond_the_end_are_cut_and_old_leases_end(self, old, cut_short):
         cut_short.append("new-0", "new-1")

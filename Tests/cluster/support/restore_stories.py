@@ -17,11 +17,12 @@ from read_segments import load_manifest
 
 from support.cluster import TIMEOUT, Cluster
 from support.harness import until
+from support.interrupted_posts import run_with_relay
 from support.receivers import Receiver
 from support.story_changes import change_setting, kinds
 from support.wire import event
 
-# The changes whose effect `recover` repeats, with the check of that effect in `Story.check_repeated`.
+# The changes whose effect `restore` repeats, with the check of that effect in `Story.check_repeated`.
 REPEATED = {"tokens/revoke", "users/delete", "holds/create", "case_holds/create"}
 
 
@@ -45,6 +46,10 @@ class Model:
     changes: list[Change] = field(default_factory=list)
     # For each deleted sink, the number of the first post that it must not get.
     deleted_sinks: dict[str, int] = field(default_factory=dict)
+    # The numbers of each event's posts.
+    posts: dict[str, set[int]] = field(default_factory=dict)
+    # For each kind and name of an object, the access that it has lost and not been given again.
+    ended: dict[tuple[str, str], set[str]] = field(default_factory=dict)
 
 
 class PathReceiver(Receiver):
@@ -71,24 +76,30 @@ class Story:
         # The last command that a restore has printed, while it has not run.
         self.advice: list[str] = []
         self.count = 0
+        # The number of arrivals at the last restore, and the posts that were erased by then.
+        self.unsendable: tuple[int, set[int]] = (0, set())
 
     def tell(self) -> None:
         self.work()
         self.back_up()
-        for _ in range(self.rng.choice([2, 3])):
-            self.work()
-            if self.rng.random() < 0.4:
-                self.back_up()
+        for _ in range(self.rng.choice([2, 3, 4])):
+            # Without work before it, a backup's last segment has no event.
+            if self.rng.random() < 0.7:
                 self.work()
+            if self.rng.random() < 0.5:
+                self.back_up()
+            self.work()
             if self.rng.random() < 0.25:
                 self.damage()
             else:
                 self.restore()
+            if self.rng.random() < 0.25:
+                self.back_up()
             if self.rng.random() < 0.6:
                 self.work()
             if self.rng.random() < 0.6:
-                self.recover(undoes_erasures=self.rng.random() < 0.4)
-        self.recover(undoes_erasures=False)
+                self.recover()
+        self.recover()
         self.check_events()
         self.check_changes()
         self.check_sinks()
@@ -105,6 +116,7 @@ class Story:
         name, has_stop, notes = f"run-{self.rng.randrange(12)}", self.rng.random() < 0.7, f"post-{self.count}"
         stop = "2030-01-01T00:00:00Z" if has_stop else None
         (receipt,) = self.server.append([event(name, notes=[notes], stop_time=stop)], self.server.token)
+        self.model.posts.setdefault(name, set()).add(self.count)
         if receipt.get("erased") or name in self.model.erased:
             assert name in self.model.erased, f"{name} is closed, but its erasure was undone or never made"
         elif has_stop or (name not in self.model.undone and not self.model.current.get(name, ("", False))[1]):
@@ -130,14 +142,17 @@ class Story:
         if draw < 0.2:
             change_setting(self.server, self.rng)
         elif draw < 0.55 or not self.model.objects:
-            kind = self.rng.choice([*self.kinds, "sink"])
+            kind = self.rng.choice([*self.kinds, "sink", "user", "token"])
             name = f"{kind}{self.count}x"
             self.kinds[kind].create(name)
             self.model.objects.append((kind, name))
         else:
             kind, name = self.rng.choice(self.model.objects)
             step = self.rng.choice([*self.kinds[kind].updates, self.kinds[kind].delete])
+            had = self.kinds[kind].access(name)
             step(name)
+            has = self.kinds[kind].access(name)
+            self.model.ended[kind, name] = (self.model.ended.get((kind, name), set()) | had) - has
             if step is self.kinds[kind].delete:
                 self.model.objects.remove((kind, name))
         for row in self.administration(before[0]["sequence"] + 1 if before else 0):
@@ -162,20 +177,25 @@ class Story:
         output: str = run(*map(str, words), code=code).output
         print(f"$ daybook {shlex.join(map(str, words))}\n{output}")
         self.outputs.append(output)
-        for names in re.findall(r"has undone: (.*?)\. These", " ".join(output.split())):
-            self.undo(set(names.split(", ")))
+        if "--without-erasures" in words:
+            for names in re.findall(r"has undone: (.*?)\. These", " ".join(output.split())):
+                self.undo(set(names.split(", ")))
         return output
 
     def restore(self, *words: object) -> None:
         self.server.stop()
+        self.check_sent()
         dated = sorted(self.backups.glob("2*"))
         source = self.rng.choice([self.backups, self.backups, *dated])
-        flags = ["--replace", "--keep-tokens", *["--apply-erasures"] * (self.rng.random() < 0.3)]
+        flags = ["--replace", "--keep-tokens", *["--without-erasures"] * (self.rng.random() < 0.2)]
         output = self.follow(*words or ("restore", source, "--data", self.server.data(), *flags), is_offline=True)
         commands = re.findall(r"^  daybook (recover .*)$", output, re.MULTILINE)
         assert len(commands) <= 1, "one command recovers all old stores"
         self.advice = commands
+        erased_posts = {number for name in self.model.erased for number in self.model.posts.get(name, ())}
+        self.unsendable = (len(self.receiver.arrivals), erased_posts)
         self.server.start_all()
+        self.check_first_start()
         for backup in re.findall(r"^restored from: .*/(.*)$", output, re.MULTILINE):
             for name in sorted(self.erased_at.get(backup, set()) - self.model.erased):
                 self.follow_restored_erasure(name, output)
@@ -213,21 +233,31 @@ class Story:
             assert "No event is damaged" in output
             self.server.start_all()
 
-    def recover(self, undoes_erasures: bool) -> None:
-        for command in self.advice:
-            self.follow(*shlex.split(command), *["--without-erasures"] * undoes_erasures)
-            if undoes_erasures:
-                self.undo(set(self.served()))
-            elif self.rng.random() < 0.5:
-                assert "left to recover" in self.follow(*shlex.split(command), "--dry-run")
+    def recover(self) -> None:
+        for command in map(shlex.split, self.advice):
+            right = {name: notes for name, notes in self.served().items() if self.is_current(name, notes)}
+
+            def interfere(posts: int, right: dict[str, str] = right) -> bool:
+                """Compacts between two steps, and sometimes ends the command there."""
+                self.compact()
+                assert right.items() <= self.served().items(), "a revision has stopped being current"
+                return posts == 0 or self.rng.random() < 0.5
+
+            if self.rng.random() < 0.6:
+                run_with_relay(self.server, command, interfere)
+            self.follow(*command)
+            assert right.items() <= self.served().items(), "a revision has stopped being current"
+            if self.rng.random() < 0.5:
+                assert "left to recover" in self.follow(*command, "--dry-run")
                 for store in self.server.data().glob("set-aside-*"):
                     shutil.rmtree(store)
-        if not undoes_erasures:
-            self.advice = []
+        self.advice = []
+
+    def is_current(self, name: str, notes: str) -> bool:
+        return name not in self.model.undone and self.model.current.get(name, ("",))[0] == notes
 
     def undo(self, names: set[str]) -> None:
         for name in names & self.model.erased:
-            assert any(re.search(rf"{name}\b", output) for output in self.outputs), f"{name} returned unnamed"
             self.model.erased.remove(name)
             self.model.undone.add(name)
 
@@ -239,6 +269,15 @@ class Story:
 
     def administration(self, start: int = 0) -> list[Any]:
         return self.server.replay(f"resource=administration&from={start}")
+
+    def check_first_start(self) -> None:
+        assert not self.model.erased & set(self.served()), "an erased event is served"
+        for (kind, name), ended in self.model.ended.items():
+            assert not ended or not ended & self.kinds[kind].access(name), f"{name} has ended access again"
+
+    def check_sent(self) -> None:
+        start, erased_posts = self.unsendable
+        assert not erased_posts & {number for _, number in self.receiver.arrivals[start:]}, "an erased event was sent"
 
     def check_events(self) -> None:
         served = self.served()
@@ -276,6 +315,7 @@ class Story:
             return all(sink["state"] == "paused" or not sink.get("oldest_unread_at") for sink in sinks)
 
         until(have_delivered, TIMEOUT, "the sinks have delivered")
+        self.check_sent()
         for path, number in self.receiver.arrivals:
             limit = self.model.deleted_sinks.get(path.strip("/"), number)
             assert number <= limit, f"the deleted sink {path} got post {number}"

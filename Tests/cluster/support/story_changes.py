@@ -5,8 +5,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from support.cluster import Cluster
+from support.wire import sensitive
 
 PASSWORD = "a-good-password"
+SECOND_PASSWORD = "another-good-password"
 
 
 @dataclass
@@ -16,6 +18,35 @@ class Kind:
     create: Callable[[str], object]
     updates: list[Callable[[str], object]]
     delete: Callable[[str], object]
+    # Names for what the object lets somebody do at present.
+    access: Callable[[str], set[str]] = lambda _: set()
+
+
+def token_kind(server: Cluster) -> Kind:
+    secrets: dict[str, str] = {}
+
+    def create(name: str) -> None:
+        secrets[name] = server.run("token", "create", "--application", "planox2", "--name", name, "--json").json["token"]
+
+    def access(name: str) -> set[str]:
+        return {"works"} if server.ask("GET", "/v1/self", token=secrets[name]).status == 200 else set()
+
+    return Kind(create, [], lambda name: server.run("token", "delete", name, code=None), access)
+
+
+def user_access(server: Cluster, email: str) -> set[str]:
+    """The passwords with which the user logs in."""
+
+    def logs_in(password: str) -> bool:
+        login = {"email": email, "password": password, "application": "planox2"}
+        return bool(sensitive(server.port, "sessions/create", login).json["code"] == 200)
+
+    return set(filter(logs_in, (PASSWORD, SECOND_PASSWORD)))
+
+
+def role_access(server: Cluster, slug: str) -> set[str]:
+    rows = server.run("role", "list", "--json").rows
+    return {permission for row in rows if row["slug"] == slug for permission in row["permissions"]}
 
 
 def kinds(server: Cluster, receiver: str) -> dict[str, Kind]:
@@ -41,23 +72,22 @@ def kinds(server: Cluster, receiver: str) -> dict[str, Kind]:
         return f"{name}@example.com"
 
     return {
-        "token": Kind(
-            lambda name: run("token", "create", "--application", "planox2", "--name", name),
-            [],
-            lambda name: run("token", "delete", name),
-        ),
+        "token": token_kind(server),
         "user": Kind(
             lambda name: api("users/create", email=user(name), password=PASSWORD, access="planox2/viewer"),
             [
                 lambda name: api("users/update", id=user(name), access="planox2/auditor"),
                 lambda name: api("users/update", id=user(name), access="none"),
+                lambda name: api("users/update", id=user(name), password=SECOND_PASSWORD),
             ],
             lambda name: api("users/delete", id=user(name)),
+            lambda name: user_access(server, user(name)),
         ),
         "role": Kind(
             lambda name: run("role", "create", f"planox2/{name}", "--permission", "events/replay"),
             [lambda name: run("role", "update", f"planox2/{name}", "--permission", "events/subscribe")],
             lambda name: run("role", "delete", f"planox2/{name}"),
+            lambda name: role_access(server, name),
         ),
         "application": Kind(
             lambda name: run("application", "create", name, "--name", "Shop"),

@@ -185,6 +185,7 @@ package struct AppendRun: ~Copyable {
     /// the input right now, nothing more has come.
     private mutating func fill() throws {
         var byteCount = 0
+        var areRecovered: Bool?
         while true {
             let mayWait = reader.isFile || window.isEmpty
             if held == nil { held = try reader.next(mayWait: mayWait) }
@@ -199,6 +200,11 @@ package struct AppendRun: ~Copyable {
                 let hasRoom =
                     window.isEmpty || window.count < Self.eventLimit && byteCount <= Self.byteLimit
                 guard hasRoom, !plan.isOrderChanging else { return }
+                if case .event(let row) = event.content {
+                    let isRecovered = plan.hasExportedRows && RowPoster.isRecovered(row)
+                    guard areRecovered ?? isRecovered == isRecovered else { return }
+                    areRecovered = isRecovered
+                }
                 window.append(event)
             } else {
                 totals.unfinished += 1

@@ -48,6 +48,11 @@ package struct EventMembers {
 
     var isMarkedLate: Bool { member("current").flatMap { document.boolean($0) } == false }
 
+    /// Whether it is an export's row that may be a recovered revision, and that never was current.
+    var isSupersededRecovery: Bool {
+        marksLateStarts && isMarkedLate && member("alerts_suppressed") != nil
+    }
+
     /// Whether it is an export's row for removed revisions, which has no content.
     var isRemoved: Bool {
         member("script_name") == nil && member("sequence") != nil

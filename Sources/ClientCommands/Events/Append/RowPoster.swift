@@ -22,12 +22,20 @@ struct RowPoster {
         (self.poster, self.stated) = (poster, stated)
     }
 
+    /// Whether the row must not replace a current revision. A request has only such rows, or none.
+    static func isRecovered(_ row: [UInt8]) -> Bool {
+        var members = EventMembers()
+        return members.read(row) && members.isSupersededRecovery
+    }
+
     /// Calls `settle` with the results in their order, as they come. Throws an `Interruption`.
     func post(
         _ events: [[UInt8]], order: DateOrder?, suppressesAlerts: Bool, notice: (String) -> Void,
         settle: ([PostedRow], HTTPResponseHead) throws -> Void
     ) throws {
         var pending = PendingLines(events, keepsOrder: true)
+        let query =
+            stated.query + (events.first.map(Self.isRecovered) == true ? ["recovered=true"] : [])
         do {
             try poster.post(
                 &pending,
@@ -35,7 +43,7 @@ struct RowPoster {
                     .events(
                         "/v1/events", body: $0, dateOrder: order,
                         suppressesAlerts: suppressesAlerts,
-                        query: stated.query)
+                        query: query)
                 },
                 notice: { notice("waiting: \(Printable.text($0))") },
                 settle: { lines, head in

@@ -47,7 +47,7 @@ extension ReplicatedLog {
             case .append(let revision):
                 guard mayWrite else { return .tokenRefused }
                 let current = try current(upTo: newest)
-                guard let isLate = isLateStart(item, after: current, &turn) else {
+                guard let isLate = isLate(item, bytes, after: current, &turn) else {
                     return turn.failure == nil ? .unread : nil
                 }
                 if batch.isEmpty, ledger.hasAlerts { recordClock(&turn) }
@@ -67,20 +67,25 @@ extension ReplicatedLog {
         on item: Submit.Item, _ bytes: Span<UInt8>, after newest: IndexedRevision?,
         _ turn: inout Turn
     ) throws(IndexDamage) -> Ledger.Verdict? {
+        guard !RecoveredMark.isSet(on: item.record, in: bytes) else {
+            return try verdict(onRecovered: item, bytes, after: newest, &turn)
+        }
         let found = try verdict(
             on: item.record, bytes, expected: item.expected, after: newest, &turn)
         let correction = TimeCorrection(of: item.record, in: bytes)
         guard !correction.isEmpty, item.expected == nil, case .duplicate(let equal)? = found,
             let newest, let current = try current(upTo: newest), current.sequence == equal.sequence
         else { return found }
-        let replaces = test(current, &turn) { correction.replaces($0, by: item.record) }
+        let replaces = test(current, &turn) { stored, _ in
+            correction.replaces(stored, by: item.record)
+        }
         guard let replaces else { return nil }
         return replaces ? .append(newest.revision.next) : found
     }
 
     /// The event's current revision: the newest one that is not a late start (a start posted after
     /// its stop). The search counts against this event loop iteration's lookup budget.
-    private mutating func current(
+    mutating func current(
         upTo newest: IndexedRevision?
     ) throws(IndexDamage) -> IndexedRevision? {
         guard let newest, newest.row.isLateStart else { return newest }
@@ -88,20 +93,27 @@ extension ReplicatedLog {
         return try ledger.index.current(upTo: newest)
     }
 
-    /// Whether `item` reports the start of a script run whose stop is already recorded in
-    /// `current`. Returns nil if the record of `current` cannot be read now.
-    private mutating func isLateStart(
-        _ item: Submit.Item, after current: IndexedRevision?, _ turn: inout Turn
+    /// Whether `current` stays current: `item` is a start whose stop it has, or an older recovered
+    /// revision. Returns nil if the record of `current` cannot be read now.
+    private mutating func isLate(
+        _ item: Submit.Item, _ bytes: Span<UInt8>, after current: IndexedRevision?,
+        _ turn: inout Turn
     ) -> Bool? {
-        guard item.record.stopTime == nil, item.expected == nil, let current, current.mayBeStop,
+        guard let current else { return false }
+        if RecoveredMark.isSet(on: item.record, in: bytes) {
+            return replaces(current, byRecovered: item, bytes, &turn).map(!)
+        }
+        guard item.record.stopTime == nil, item.expected == nil, current.mayBeStop,
             ledger.rules.version >= .v6
         else { return false }
-        return test(current, &turn) { $0.stopTime != nil && $0.startedAt == item.record.startedAt }
+        return test(current, &turn) { stored, _ in
+            stored.stopTime != nil && stored.startedAt == item.record.startedAt
+        }
     }
 
     /// Tests the record of `revision`. False if it was removed, and nil if it cannot be read now.
-    private mutating func test(
-        _ revision: IndexedRevision, _ turn: inout Turn, _ condition: (RecordView) -> Bool
+    mutating func test(
+        _ revision: IndexedRevision, _ turn: inout Turn, _ condition: (RecordView, [UInt8]) -> Bool
     ) -> Bool? {
         do throws(EntryDefect) {
             if let place = revision.place, place.entry > catalogue.lastIndex {
@@ -133,11 +145,11 @@ extension ReplicatedLog {
     }
 
     private static func test(
-        at offset: Int, in bytes: [UInt8], _ condition: (RecordView) -> Bool
+        at offset: Int, in bytes: [UInt8], _ condition: (RecordView, [UInt8]) -> Bool
     ) throws(EntryDefect) -> Bool {
         let head = try StoredHead(decoding: bytes.span, at: offset, end: bytes.count)
         guard head.resource == .auditEvent else { return false }
-        return condition(try RecordView(decoding: bytes.span, at: offset, end: bytes.count))
+        return condition(try RecordView(decoding: bytes.span, at: offset, end: bytes.count), bytes)
     }
 
     /// Builds the decision for a post that duplicates `first`. If expiry is enabled and `first` is

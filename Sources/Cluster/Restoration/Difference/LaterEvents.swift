@@ -9,6 +9,7 @@ package import SegmentLog
 // Invariants:
 // - an event whose erasure is in force in any of the stores is in no result
 // - all results follow from the logs, so work that was interrupted is found again
+// - of an event's revisions, only the one that was posted last may replace a current one
 // - memory holds the revisions of one part of the events, and one bit for each other revision
 
 /// The revisions that old stores recorded after their logs parted from the present one's.
@@ -17,7 +18,6 @@ package struct LaterEvents<Source: Disk> {
     struct Missing {
         /// One bit for each sequence from the fork on.
         fileprivate var bits: [UInt64] = []
-        /// An event that only has the wrong current revision lacks one more post of the right one.
         fileprivate(set) var eventCount: Int = 0
         fileprivate(set) var revisionCount: Int = 0
     }
@@ -51,10 +51,8 @@ package struct LaterEvents<Source: Disk> {
     private let erased: Set<Digest>
     private let seed: RevisionKey.Seed = .init(UInt64.random(in: 0...(.max)))
     private(set) var missing: [Missing]
-    /// The revisions that have to become current again, each with its event's highest number.
-    private var displaced: [Position: Revision] = [:]
-    /// Current revisions that should not be, where a compaction has removed the right one.
-    private var outdated: Set<Sequence> = []
+    /// The missing revisions that have to become current, each with its event's highest number.
+    private var newest: [Position: Revision] = [:]
     private var allWriters: [Writer] = []
     private var writerOffsets: [[UInt8]: UInt32] = [:]
     /// Users' starts without a stop, each with the sequence of its copy in the present store.
@@ -147,37 +145,47 @@ package struct LaterEvents<Source: Disk> {
                 entries[start...].firstIndex { $0.event != entries[start].event } ?? entries.count
             var group = ArraySlice(Array(entries[start..<end]))
             start = end
-            guard let named = group.first(where: { isRecovered[Int($0.store)] }) else { continue }
+            guard group.contains(where: { isRecovered[Int($0.store)] }) else { continue }
             let event = EventComparison(&group, forks: forks, isRecovered: isRecovered)
+            var lacking = event.originals.filter { $0.copy == nil }.map(\.old)
             add(originalsOf: event)
-            guard let newest = event.newest, let current = event.current,
-                newest.content != current.content, event.copy(of: newest.content) != nil,
-                isReplaceable(current, forks)
-            else { continue }
-            guard
-                let source = group.first(where: {
-                    $0.content == newest.content && !$0.marks.contains(.compacted)
-                })
-            else {
-                outdated.insert(current.sequence)
-                continue
+            if let source = replacement(in: event, group, forks) {
+                newest[Position(store: Int(source.store), sequence: source.sequence)] =
+                    event.highest
+                // An old store may have returned to content that the present one has.
+                if event.copy(of: source.content) != nil { lacking.append(source) }
             }
-            displaced[Position(store: Int(source.store), sequence: source.sequence)] = event.highest
-            guard event.originals.allSatisfy({ $0.copy != nil }) else { continue }
-            missing[Int(named.store)].eventCount += 1
-            missing[Int(named.store)].revisionCount += 1
+            for old in lacking { add(missing: old) }
+            for store in Set(lacking.map(\.store)) { missing[Int(store)].eventCount += 1 }
         }
     }
 
-    /// A revision that a client has made current in the present cluster stays so.
-    private func isReplaceable(_ current: RevisionEntry, _ forks: [Sequence]) -> Bool {
-        !current.marks.contains(.compacted)
-            && (current.marks.contains(.quiet)
-                || current.sequence < max(history.ownStart, forks.max() ?? .zero))
+    /// The revision of an old store that has to replace the current one, if any.
+    private func replacement(
+        in event: EventComparison, _ group: ArraySlice<RevisionEntry>, _ forks: [Sequence]
+    ) -> RevisionEntry? {
+        guard let content = event.newest?.content, content != event.current?.content else {
+            return nil
+        }
+        let source = group.first { $0.content == content && isRecovered[Int($0.store)] }
+        guard let copy = event.copy(of: content) else { return source }
+        guard let current = event.current, !current.marks.contains(.compacted) else { return nil }
+        // A revision that a client has made current in the present cluster stays so.
+        let isReplaceable =
+            current.marks.contains(.quiet) || copy.marks.isSuperset(of: [.lateStart, .quiet])
+            || current.sequence < max(history.ownStart, forks.max() ?? .zero)
+        return isReplaceable ? source : nil
+    }
+
+    private mutating func add(missing old: RevisionEntry) {
+        let store = Int(old.store)
+        let offset = Int(old.sequence.value - history.stores[store].fork.sequence.value)
+        while missing[store].bits.count <= offset / 64 { missing[store].bits.append(0) }
+        missing[store].bits[offset / 64] |= 1 << UInt64(offset % 64)
+        missing[store].revisionCount += 1
     }
 
     private mutating func add(originalsOf event: EventComparison) {
-        var countedStores: [Int] = []
         for (old, copy) in event.originals {
             let store = Int(old.store)
             if let copy {
@@ -187,12 +195,6 @@ package struct LaterEvents<Source: Disk> {
                 let (first, last) = (unrecorded?.lowerBound, unrecorded?.upperBound)
                 unrecorded =
                     min(first ?? .greatest, copy.sequence)...max(last ?? .zero, copy.sequence)
-            } else {
-                let offset = Int(old.sequence.value - history.stores[store].fork.sequence.value)
-                while missing[store].bits.count <= offset / 64 { missing[store].bits.append(0) }
-                missing[store].bits[offset / 64] |= 1 << UInt64(offset % 64)
-                missing[store].revisionCount += 1
-                if !countedStores.contains(store) { countedStores.append(store) }
             }
             allWriters[Int(old.writer)].count += 1
             if allWriters[Int(old.writer)].isUser, event.newest?.content == old.content,
@@ -201,7 +203,6 @@ package struct LaterEvents<Source: Disk> {
                 openRuns[Position(store: store, sequence: old.sequence)] = .some(copy?.sequence)
             }
         }
-        for store in countedStores { missing[store].eventCount += 1 }
     }
 
     // MARK: Results
@@ -211,29 +212,44 @@ package struct LaterEvents<Source: Disk> {
         allWriters.filter { $0.count > 0 }.sorted { ($1.count, $0.id) < ($0.count, $1.id) }
     }
 
-    /// The record of the recovered revisions that have none yet. `end` follows the last one that was posted.
-    package func record(through end: Sequence, skipsErasures: Bool) -> RecoveryRecord {
+    /// The record of the recovered revisions that have none yet. `posted` spans those that this run has
+    /// recorded, and `postedRuns` are the open runs among them.
+    package func record(posted: ClosedRange<Sequence>?, postedRuns: [Sequence], skipsErasures: Bool)
+        -> RecoveryRecord
+    {
         let stores = history.oldIndices.filter { isRecovered[$0] }.map { history.stores[$0] }
+        let ends = [unrecorded, posted].compactMap(\.self).flatMap {
+            [$0.lowerBound, $0.upperBound]
+        }
         var record = RecoveryRecord(
-            sequences: unrecorded.map { $0.lowerBound..<max($0.upperBound.advanced(by: 1), end) }
-                ?? .zero ..< .zero,
+            sequences: (ends.min() ?? .zero)..<(ends.max()?.advanced(by: 1) ?? .zero),
             historyEnd: stores.map(\.end).max() ?? .absent, skipsErasures: skipsErasures)
         record.clusters = Set(stores.map { "\($0.log.clusterID.publicName)" }).sorted()
         record.writers = writers.map { .init(id: $0.id, revisions: $0.count) }
-        record.openRuns = openRuns.values.compactMap(\.self).sorted()
+        record.openRuns = (openRuns.values.compactMap(\.self) + postedRuns).sorted()
         return record
     }
 
     /// The unique_ids of the runs that users have begun, and can no longer end once they are recovered.
-    package func openRunIDs() throws -> [String] { try ids(at: Set(openRuns.keys)) }
-
-    /// The unique_ids whose newest revision was compacted away while an older one was current.
-    package func outdatedIDs() throws -> [String] {
-        try ids(at: Set(outdated.map { Position(store: 0, sequence: $0) }))
+    package func openRunIDs() throws -> [String] {
+        var ids: [String] = []
+        for (index, store) in history.stores.enumerated() {
+            let first = openRuns.keys.filter { $0.store == index }.map(\.sequence).min()
+            try store.log.forEachEvent(from: first ?? .greatest) { stored, sequence, _, bytes in
+                guard openRuns[Position(store: index, sequence: sequence)] != nil,
+                    case .record(let record) = stored
+                else { return }
+                ids.append(String(decoding: bytes[record.uniqueID], as: UTF8.self))
+            }
+        }
+        return ids
     }
 
     /// Calls `body` with each missing revision as JSON, in the order in which they were first recorded.
-    package func forEachMissing(_ body: ([UInt8]) throws -> Void) throws {
+    /// One that has to become current comes with its event's highest number. Reads only old stores.
+    package func forEachMissing(
+        _ body: (_ row: [UInt8], _ replacing: Revision?, _ isOpenRun: Bool) throws -> Void
+    ) throws {
         var files = history.stores.map { $0.log.segments(from: $0.fork.sequence)[...] }
         var pending = history.stores.map { _ in PendingRecords() }
         while true {
@@ -251,15 +267,10 @@ package struct LaterEvents<Source: Disk> {
             let bytes = pending[next.store].bytes
             let record = try RecordView(
                 decoding: bytes.span, at: range.lowerBound, end: range.upperBound)
-            try body(Self.row(record, in: bytes))
-        }
-    }
-
-    /// Once the missing revisions are posted without alerts: calls `body` with each revision that has to
-    /// become current again, and with its event's highest number.
-    package func forEachDisplaced(_ body: ([UInt8], Revision) throws -> Void) throws {
-        try forEachRecord(at: Set(displaced.keys)) { position, record, bytes in
-            try body(Self.row(record, in: bytes), displaced[position] ?? .zero)
+            var row: [UInt8] = []
+            EventRow.appendUnrecorded(record, in: bytes.span, to: &row)
+            let position = Position(store: next.store, sequence: next.moment.sequence)
+            try body(row, newest[position], openRuns[position] != nil)
         }
     }
 
@@ -275,33 +286,5 @@ package struct LaterEvents<Source: Disk> {
             records.places.append((store.moment(of: sequence, at: time), record.range))
         }
         return records
-    }
-
-    private func ids(at positions: Set<Position>) throws -> [String] {
-        var ids: [String] = []
-        try forEachRecord(at: positions) {
-            ids.append(String(decoding: $2[$1.uniqueID], as: UTF8.self))
-        }
-        return ids
-    }
-
-    private func forEachRecord(
-        at positions: Set<Position>, _ body: (Position, RecordView, [UInt8]) throws -> Void
-    ) throws {
-        for (index, store) in history.stores.enumerated() {
-            let first = positions.filter { $0.store == index }.map(\.sequence).min()
-            try store.log.forEachEvent(from: first ?? .greatest) { stored, sequence, _, bytes in
-                guard case let position = Position(store: index, sequence: sequence),
-                    positions.contains(position), case .record(let record) = stored
-                else { return }
-                try body(position, record, bytes)
-            }
-        }
-    }
-
-    private static func row(_ record: RecordView, in bytes: [UInt8]) -> [UInt8] {
-        var row: [UInt8] = []
-        EventRow.appendUnrecorded(record, in: bytes.span, to: &row)
-        return row
     }
 }

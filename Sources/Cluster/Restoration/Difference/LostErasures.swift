@@ -1,80 +1,96 @@
 package import Bytes
 import Ledger
-import Records
-package import SegmentLog
+package import Records
+import SegmentLog
 
-/// The erasures of events that old stores have and the present one lacks.
+/// The erasures that old stores have and the present one lacks.
 ///
-/// The newest earlier cluster that knows an event decides. If that cluster served the event, a restore
-/// had undone the erasure, and it is not repeated unless the administrator asks for it.
+/// An erasure stands unless a store has both its event and an `ErasureDecline` that covers it.
 package struct LostErasures {
     package struct Erasure {
         package let mark: Digest
-        /// The newest old store that has it.
-        let store: Int
+        package let erasedAt: Timestamp
+        let owner: String?
+        /// The old stores that have it, each with the time that it has there.
+        fileprivate(set) var holders: [(store: Int, erasedAt: Timestamp)] = []
+        /// The present store's revisions of the event, or its administrative records.
+        fileprivate(set) var events: MarkedEvents = .init()
+        /// The unique_id if the erasure is declined; empty for declined administrative records.
+        package fileprivate(set) var undoneID: String?
+
+        package var isOfRecords: Bool { RecordErasure.isMark(mark) }
+
         /// The event's unique_id; nil if the present store does not have the event.
-        package let id: String?
-        /// The unique_id of an undone erasure's event, which may be only in an old store.
-        package var undoneID: String?
+        package var id: String? {
+            events.uniqueID.isEmpty ? nil : String(decoding: events.uniqueID, as: UTF8.self)
+        }
     }
 
     package private(set) var all: [Erasure] = []
+    /// The record that keeps the declined erasures undone; nil if there are none.
+    private(set) var decline: ErasureDecline?
 
-    /// The erasures of `requestedStore` count even if they were undone. With `skipsErasures`, those
-    /// of the present store's events are undone now.
-    package init<Source: Disk>(
-        in history: StoreHistory<Source>, requestedStore: Int? = nil, skipsErasures: Bool = false
+    package var standing: [Erasure] { all.filter { $0.undoneID == nil } }
+
+    init() {}
+
+    /// The erasures of `requestedStore` stand even if a record declines them. With `declines`, those
+    /// of the present store's events are declined now.
+    init<Source: Disk>(
+        in history: StoreHistory<Source>, requestedStore: Int? = nil, declines: Bool
     ) throws {
-        let present = history.present
-        var newest: [Digest: Int] = [:]
-        var marks: [Digest] = []
-        for index in history.oldIndices.sorted(by: {
-            history.stores[$0].end < history.stores[$1].end
-        }) {
-            for mark in history.stores[index].log.erasures(beyond: present.log)
-            where !RecordErasure.isMark(mark) {
-                if newest.updateValue(index, forKey: mark) == nil { marks.append(mark) }
-            }
+        collect(from: history)
+        let served = try history.present.log.events(
+            marked: Set(all.filter { !$0.isOfRecords }.map(\.mark)))
+        for index in all.indices {
+            if let events = served[all[index].mark] { all[index].events = events }
         }
-        let served = try present.log.events(marked: Set(marks))
-        all = marks.map { Erasure(mark: $0, store: newest[$0] ?? 0, id: served[$0]?.id) }
-        for later in history.stores.dropFirst() where later.wasUsed {
-            let earlier = all.indices.filter {
-                let eraser = history.stores[all[$0].store]
-                return eraser.end < later.end && eraser.log.clusterID != later.log.clusterID
-            }
-            let own = try later.log.events(
-                marked: Set(earlier.map { all[$0].mark }), from: later.fork.sequence)
-            for index in earlier where all[index].undoneID == nil {
-                let shared = served[all[index].mark].flatMap {
-                    $0.sequence < later.fork.sequence ? $0 : nil
+        let clusters = history.stores.map(\.log.clusterID)
+        for store in history.stores where !store.declines.isEmpty {
+            let covered = all.indices.filter { index in
+                all[index].holders.allSatisfy { holder in
+                    holder.store != requestedStore
+                        && store.declines.contains {
+                            $0.covers(erasureIn: clusters[holder.store], at: holder.erasedAt)
+                        }
                 }
-                all[index].undoneID = (own[all[index].mark] ?? shared)?.id
+            }
+            let kept = try store.log.events(marked: Set(covered.map { all[$0].mark }))
+            for index in covered where all[index].isOfRecords || kept[all[index].mark] != nil {
+                all[index].undoneID = String(
+                    decoding: kept[all[index].mark]?.uniqueID ?? [], as: UTF8.self)
             }
         }
-        let inheritedEnd = history.inherited.map {
-            present.moment(of: $0.firstSequence, at: $0.seal.timestamp).raised
+        for index in all.indices where declines && !all[index].events.sequences.isEmpty {
+            all[index].undoneID = all[index].id ?? ""
         }
-        for (index, erasure) in all.enumerated() {
-            guard let event = served[erasure.mark] else { continue }
-            let eraser = history.stores[erasure.store]
-            let isInherited =
-                event.sequence < history.ownStart && eraser.end < inheritedEnd ?? .absent
-                && eraser.log.clusterID != history.inherited?.clusterID
-            let isDeclined = present.recoveries.contains {
-                $0.skipsErasures && $0.historyEnd >= eraser.end
-                    && $0.clusters.contains("\(eraser.log.clusterID.publicName)")
-            }
-            if isInherited || isDeclined { all[index].undoneID = event.id }
-            if let requestedStore,
-                history.stores[requestedStore].ledger.retention.isClosed(erasure.mark)
-            {
-                all[index].undoneID = nil
-            }
-            if skipsErasures { all[index].undoneID = event.id }
+        let holders = all.filter { $0.undoneID != nil }.flatMap(\.holders)
+        decline = holders.map(\.erasedAt).max().map { end in
+            ErasureDecline(clusters: holders.map { clusters[$0.store] }, end: end)
         }
     }
 
-    /// The marks of the events that no recovery may bring back.
-    var inForce: Set<Digest> { Set(all.filter { $0.undoneID == nil }.map(\.mark)) }
+    private mutating func collect<Source: Disk>(from history: StoreHistory<Source>) {
+        var found: [Digest: Erasure] = [:]
+        for index in history.oldIndices {
+            let store = history.stores[index]
+            for row in store.ledger.retention.erased
+            where !history.present.ledger.retention.isClosed(row.mark) {
+                var erasure =
+                    found[row.mark].flatMap { $0.erasedAt <= row.erasedAt ? $0 : nil }
+                    ?? Erasure(mark: row.mark, erasedAt: row.erasedAt, owner: row.owner)
+                erasure.holders = (found[row.mark]?.holders ?? []) + [(index, row.erasedAt)]
+                // Records have no unique_id, so only those in the shared part of the logs are found.
+                if erasure.isOfRecords {
+                    let shared = row.sequences.filter { $0 < store.fork.sequence }
+                    let known = found[row.mark]?.events.sequences ?? []
+                    erasure.events.sequences = Set(known + shared).sorted()
+                }
+                found[row.mark] = erasure
+            }
+        }
+        all = found.values.map { (erasure: $0, name: $0.mark.description) }
+            .sorted { ($0.erasure.erasedAt, $0.name) < ($1.erasure.erasedAt, $1.name) }
+            .map(\.erasure)
+    }
 }

@@ -1,4 +1,3 @@
-import Crypto
 import Ledger
 package import Records
 import SegmentLog
@@ -17,7 +16,7 @@ package enum OutboundStop: Equatable {
     package static let muteEnd: Timestamp = .init(microseconds: 253_370_764_800_000_000)
 
     /// The change, with the action and subject of its administrative event.
-    private var recorded: (change: DirectoryChange, action: String, subject: String) {
+    var recorded: (change: DirectoryChange, action: String, subject: String) {
         switch self {
         case .pauseSink(let name, let id): (.pauseSink(id, true), "sinks/pause", name)
         case .muteMonitor(let name):
@@ -27,35 +26,12 @@ package enum OutboundStop: Equatable {
         case .deleteMailServer: (.setMailServer(nil), "mail/delete", "")
         }
     }
-
-    /// Records the change in a restored log, where a later restore finds it, and applies it.
-    func apply(
-        to ledger: inout Ledger, in segment: inout OpenSegment, by author: TokenID, secret: [UInt8]
-    ) {
-        let (change, action, subject) = recorded
-        var body: [UInt8] = []
-        RecordEncoder.appendAdministration(
-            action: action, subject: subject,
-            details: Array(#"{"reason":"a receiver was dropped after the restored backup"}"#.utf8),
-            application: "", writtenBy: author.description, to: &body)
-        let salts = KeyStream(key: SHA256().hash(secret + body))
-        RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
-        let command = DirectoryCommand(
-            request: Identifier(high: 0, low: segment.last?.index.next.value ?? 0), author: author,
-            change: .directory(change))
-        command.append(to: &body)
-        let entry = Entry(
-            kind: .directory, term: segment.term, after: segment.last, recordCount: 1,
-            timestamp: segment.nextTimestamp, body: body)
-        segment.append(entry)
-        _ = ledger.salvage(command, at: entry.header)
-    }
 }
 
 extension StoreHistory {
     /// The store that changed a sender last decides about it. So a sender that the administrator has
     /// changed in the present store is left alone.
-    package var outboundStops: [(store: Int, stop: OutboundStop)] {
+    var outboundStops: [(store: Int, stop: OutboundStop)] {
         let now = present.ledger.directory
         var stops: [(store: Int, stop: OutboundStop)] = []
         func compare(

@@ -18,17 +18,19 @@ package struct HistoryDifference<Source: Disk> {
         let recovered = history.oldIndices.prefix(recoveredCount)
         let erasures = try LostErasures(
             in: history, requestedStore: isRequested ? recovered.first : nil,
-            skipsErasures: skipsErasures)
-        events = try LaterEvents(in: history, recovering: Set(recovered), erased: erasures.inForce)
+            declines: skipsErasures)
+        events = try LaterEvents(
+            in: history, recovering: Set(recovered), erased: Set(erasures.standing.map(\.mark)))
+        let withdrawals = Withdrawals(in: history, of: Array(recovered), erasures).all
         let stops = history.outboundStops
-        // The store that decides about an erasure or a receiver may be one that is not recovered.
-        let holders = erasures.all.map { erasure in
-            recovered.first { history.stores[$0].ledger.retention.isClosed(erasure.mark) }
-        }
+        // The store that decides about a receiver may be one that is not recovered.
         for index in recovered {
-            var store = try StoreDifference(of: index, in: history, after: stores)
+            var store = try StoreDifference(of: index, in: history)
             store.missing = (events.missing[index].eventCount, events.missing[index].revisionCount)
-            store.erasures = zip(erasures.all, holders).filter { $1 == index }.map(\.0)
+            let own = erasures.all.filter { $0.holders.first?.store == index }
+            store.erasures = own.filter { !$0.isOfRecords }
+            store.recordErasureCount = own.count { $0.isOfRecords && $0.undoneID == nil }
+            store.withdrawals = withdrawals.filter { $0.store == index && $0.isRecovered }
             store.stops = stops.filter {
                 recovered.contains($0.store) ? $0.store == index : index == recovered.first
             }.map(\.stop)
@@ -48,16 +50,12 @@ package struct StoreDifference {
     package fileprivate(set) var missing: (events: Int, revisions: Int) = (0, 0)
     package fileprivate(set) var erasures: [LostErasures.Erasure] = []
     package fileprivate(set) var stops: [OutboundStop] = []
-    package let recordErasureCount: Int
+    package fileprivate(set) var recordErasureCount: Int = 0
     /// The old store's events that the present one has erased.
     package let erasedSinceCount: Int
-    package let holds: [(id: String, reason: String)]
-    package let cases: [CaseHold]
+    package fileprivate(set) var withdrawals: [RepeatedChange] = []
     /// Cases whose period of recording reaches beyond the fork, and ends. Recovered events may lie after it.
     package let endedCases: [CaseHold]
-    package let revokedTokens: [TokenRow]
-    package private(set) var deletedUsers: [UserRow] = []
-    package private(set) var suspendedUsers: [UserRow] = []
     /// Its administrative changes that are not repeated, the oldest first. A subject may be empty.
     package private(set) var changes: [(action: String, subject: String)] = []
     /// Revisions before the fork that the present store has lost, to damage or by age.
@@ -67,83 +65,22 @@ package struct StoreDifference {
     /// Whether records of its later changes may have expired.
     package let hasExpiredChanges: Bool
 
-    /// `earlier` has the holds and revocations that need not be repeated twice.
-    fileprivate init<Source: Disk>(
-        of index: Int, in history: StoreHistory<Source>, after earlier: [Self]
-    ) throws {
+    fileprivate init<Source: Disk>(of index: Int, in history: StoreHistory<Source>) throws {
         let (old, present) = (history.stores[index], history.present)
-        let (then, now, fork, loss) = (old.ledger, present.ledger, old.fork, old.log.log.loss)
+        let (then, fork) = (old.ledger, old.fork)
         droppedCount = try old.log.recordCount(prunedIn: present.log, before: fork.sequence)
-        let lacksState = loss.lostState != nil || loss.mayIncludeCommands
         hasLoss =
-            lacksState
-            || loss.gaps.contains { $0.sequences.upperBound > fork.sequence || $0.isOpenEnded }
+            !old.isWhole
+            || old.log.log.loss.gaps.contains {
+                $0.sequences.upperBound > fork.sequence || $0.isOpenEnded
+            }
         hasExpiredChanges = then.expiryBound ?? .absent > fork.time
-        // A hold that a later store has released stays released.
-        var released: Set<String> = []
-        for change in history.changes
-        where ["holds/", "case_holds/"].contains(where: change.action.hasPrefix) {
-            if change.action.hasSuffix("/delete") {
-                released.insert(change.subject)
-            } else {
-                released.remove(change.subject)
-            }
-        }
-        let held = Set(now.retention.holds.map(\.mark))
-        let repeatedIDs = Set(earlier.flatMap(\.holds).map(\.id))
-        holds = then.retention.holds
-            .filter {
-                $0.since > fork.time && !held.contains($0.mark) && !now.retention.isClosed($0.mark)
-                    && !released.contains("\(then.subject(of: $0.mark))")
-            }
-            .map { (String(decoding: $0.uniqueID, as: UTF8.self), $0.reason) }
-            .filter { !repeatedIDs.contains($0.id) }
-        cases = then.retention.cases.rows.filter { $0.since > fork.time }.map(\.hold).filter {
-            now.retention.cases[$0.name]?.scope != $0.scope
-                && !earlier.flatMap(\.cases).contains($0)
-                && !released.contains(String(decoding: $0.name, as: UTF8.self))
-        }
         endedCases = then.retention.cases.rows.map(\.hold).filter {
             $0.scope.recordedUntil ?? .absent > fork.time
         }
-        let revoked = Set(earlier.flatMap(\.revokedTokens).map(\.id))
-        revokedTokens = now.directory.tokens.filter {
-            $0.revokedAt == nil && then.directory.token($0.id)?.revokedAt != nil
-                && !revoked.contains($0.id)
-        }
-        recordErasureCount = old.log.erasures(beyond: present.log).count(
-            where: RecordErasure.isMark)
         erasedSinceCount = try old.log.events(marked: Set(present.log.erasures(beyond: old.log)))
             .count
-        compareUsers(of: index, in: history, after: earlier)
         listChanges(of: index, in: history)
-    }
-
-    /// The newest change of a user decides, so that one who was reinstated stays so.
-    private mutating func compareUsers<Source: Disk>(
-        of index: Int, in history: StoreHistory<Source>, after earlier: [Self]
-    ) {
-        let (old, now) = (history.stores[index], history.present.ledger.directory)
-        let then = old.ledger.directory
-        let deleted = Set(earlier.flatMap(\.deletedUsers).map(\.id))
-        let own = history.changes.filter { $0.store == index }
-        let deletions = Set(own.filter { $0.action == "users/delete" }.map(\.subject))
-        let updates = history.changes.filter { $0.action == "users/update" }
-        let lastUpdater = Dictionary(updates.map { ($0.subject, $0.store) }) { _, last in last }
-        // After damage, a user may be absent without a deletion.
-        let isWhole = old.log.log.loss.lostState == nil && !old.log.log.loss.mayIncludeCommands
-        for user in now.users where !deleted.contains(user.id) {
-            guard let row = then.user(user.id) else {
-                let isDeleted = isWhole && user.createdAt <= old.fork.time
-                if isDeleted || deletions.contains("\(user.id)") { deletedUsers.append(user) }
-                continue
-            }
-            if row.updatedAt > old.fork.time, then.keepsOut(row), !now.keepsOut(user),
-                lastUpdater["\(user.id)"].map({ $0 == index }) ?? (user.updatedAt < row.updatedAt)
-            {
-                suspendedUsers.append(user)
-            }
-        }
     }
 
     private mutating func listChanges<Source: Disk>(of index: Int, in history: StoreHistory<Source>)
@@ -173,5 +110,13 @@ package struct StoreDifference {
             else { continue }
             changes.append((change.action, names[change.subject] ?? change.subject))
         }
+    }
+}
+
+extension RepeatedChange {
+    /// Whether `daybook recover` repeats it too: a hold, a revocation, or a user's deletion or suspension.
+    fileprivate var isRecovered: Bool {
+        if case .directory(.updateUser(let user)) = change { return user.records?.isEmpty == true }
+        return [.hold, .token, .deletedUser].contains(kind)
     }
 }

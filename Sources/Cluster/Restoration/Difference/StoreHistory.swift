@@ -32,15 +32,20 @@ struct AdministrativeChange {
     ]
     private static let routineActions: Set<String> = [
         "sessions/create", "sessions/create_sso", "backups/finish", "backups/fail",
-        "cluster/backup", "cluster/signing_key", "cluster/transfer", "cluster-restored",
+        "cluster/backup", "cluster/signing_key", "cluster/transfer", Restored.action,
         "nodes/repair", "nodes/alarm", "compactions/end", "audit_events_fmp/remove",
-        RecoveryRecord.action,
+        RecoveryRecord.action, ErasureDecline.action,
     ]
 
     let store: Int
     let moment: Moment
     let action: String
     let subject: String
+
+    /// Names what is changed, such as `users:ID`. An application's settings are not the application.
+    var object: String {
+        "\(action == "applications/update" ? action[...] : action.prefix { $0 != "/" }):\(subject)"
+    }
 
     static func isRoutine(_ action: String) -> Bool {
         routineActions.contains(action)
@@ -57,14 +62,17 @@ package struct StoreHistory<Source: Disk> {
         /// From each sequence on, its records come after that time.
         var floors: [(from: Sequence, time: Timestamp)] = []
         var recoveries: [RecoveryRecord] = []
-        /// Whether it took events, a recovery or a backup, unlike one that was replaced at once.
-        var wasUsed: Bool = false
+        var declines: [ErasureDecline] = []
+        /// The restores since the fork, each with its administrator's token.
+        var restores: [(sequence: Sequence, token: TokenID?, keptTokens: Bool)] = []
+        /// The sequence of its last record that is not administrative.
+        var lastEvent: Sequence = .zero
 
+        var isWhole: Bool { !log.hasLoss }
         var ledger: Ledger { log.log.ledger }
 
         var end: Timestamp {
-            let last = log.log.manifest.segments.last?.seal.timestamp ?? .absent
-            return moment(of: log.nextSequence, at: last).raised
+            moment(of: log.nextSequence, at: log.lastRecordedAt ?? .absent).raised
         }
 
         func moment(of sequence: Sequence, at time: Timestamp) -> Moment {
@@ -82,26 +90,54 @@ package struct StoreHistory<Source: Disk> {
 
     /// The present store, and then the old ones in the given order.
     private(set) var stores: [Store]
-    /// The last segment before the present cluster's own.
-    let inherited: SegmentDescriptor?
+    /// The first sequence that the present cluster has written itself.
+    let ownStart: Sequence
     /// The present store's changes, and those that only old stores have. The oldest comes first.
     private(set) var changes: [AdministrativeChange] = []
+    private var changesByObject: [String: [AdministrativeChange]] = [:]
 
     var present: Store { stores[0] }
     var oldIndices: Range<Int> { 1..<stores.count }
-    var ownStart: Sequence { inherited?.nextSequence ?? .zero }
 
     /// With `isBeforeRestore`, `present` is the source from which a new cluster is about to be made.
+    /// Damage must not keep that from repeating what can be read.
     package init(
         present: StoredLog<Source>, old: [StoredLog<Source>], isBeforeRestore: Bool = false
     ) throws {
-        inherited = isBeforeRestore ? present.log.manifest.segments.last : present.lastInherited
+        ownStart =
+            isBeforeRestore ? present.nextSequence : present.lastInherited?.nextSequence ?? .zero
+        var logs = [present] + old
+        for index in logs.indices { logs[index].skipsUnreadable = isBeforeRestore }
         stores =
-            [Store(log: present, fork: (.zero, .absent))]
-            + (try old.map { Store(log: $0, fork: try $0.fork(from: present)) })
+            [Store(log: logs[0], fork: (.zero, .absent))]
+            + (try logs.dropFirst().map { [logs] in Store(log: $0, fork: try $0.fork(from: logs[0]))
+            })
         raiseTimes()
         for index in stores.indices { try readChanges(of: index) }
         changes.sort { $0.moment < $1.moment }
+        changesByObject = Dictionary(grouping: changes, by: \.object)
+    }
+
+    func changes(of object: String) -> [AdministrativeChange] { changesByObject[object] ?? [] }
+
+    /// Whether an old store has the last change of the objects; nil if none is on record since its fork.
+    func isLast(_ index: Int, toChange objects: [String]) -> Bool? {
+        let later = objects.flatMap(changes(of:)).filter {
+            $0.store > 0 || $0.moment.sequence >= stores[index].fork.sequence
+        }
+        return later.map(\.moment).max().map { last in
+            later.contains { $0.store == index && $0.moment == last }
+        }
+    }
+
+    /// Whether an old store has the newest state of the objects. If records of changes have expired or
+    /// were erased there, it has, unless the present store may lack such records too.
+    func decides(_ index: Int, about objects: [String]) -> Bool {
+        let (old, ledger) = (stores[index], present.ledger)
+        return isLast(index, toChange: objects)
+            ?? (old.isWhole && old.ledger.rules.version >= ledger.rules.version
+                && (old.fork.sequence >= present.log.nextSequence
+                    || present.isWhole && ledger.expiryBound ?? .absent <= old.fork.time))
     }
 
     private mutating func raiseTimes() {
@@ -118,20 +154,20 @@ package struct StoreHistory<Source: Disk> {
 
     private mutating func readChanges(of index: Int) throws {
         var store = stores[index]
-        let start = store.log.lastInherited?.nextSequence ?? .zero
-        store.wasUsed = store.fork.sequence > start
         try store.log.forEachEvent(from: store.fork.sequence) { stored, sequence, time, bytes in
             guard case .record(let record) = stored, record.resource == .administration else {
-                return store.wasUsed = store.wasUsed || sequence >= start
+                return store.lastEvent = sequence
             }
             let action = String(decoding: bytes[record.uniqueID], as: UTF8.self)
-            if action == RecoveryRecord.action,
-                let recovery = RecoveryRecord(details: Array(bytes[record.notes ?? 0..<0]))
-            {
-                store.recoveries.append(recovery)
-            }
-            if sequence >= start, [RecoveryRecord.action, "backups/finish"].contains(action) {
-                store.wasUsed = true
+            let details = Array(bytes[record.notes ?? 0..<0])
+            if [RecoveryRecord.action, ErasureDecline.action].contains(action) {
+                if let one = RecoveryRecord(details: details) { store.recoveries.append(one) }
+                if let one = ErasureDecline(details: details) { store.declines.append(one) }
+            } else if action == Restored.action {
+                let member = Array(Restored.withoutTokens.utf8)
+                let isKept = !details.indices.contains { details[$0...].starts(with: member) }
+                let token = Writer.credential(bytes.span, record.writtenBy)
+                store.restores.append((sequence, token, isKept))
             }
             guard !AdministrativeChange.isRoutine(action) else { return }
             changes.append(

@@ -8,9 +8,16 @@ package import SegmentLog
 package struct StoredLog<Source: Disk> {
     package let log: ClosedLog
     private let disk: Source
+    /// Whether readers pass over a segment that cannot be read, in place of failing.
+    var skipsUnreadable: Bool = false
 
     package var clusterID: Identifier { log.manifest.clusterID }
     package var nextSequence: Sequence { log.manifest.nextSequence }
+    package var lastRecordedAt: Timestamp? { log.manifest.segments.last?.seal.timestamp }
+    /// Whether damage may have cost a command.
+    package var hasLoss: Bool {
+        log.loss.lostState != nil || log.loss.mayIncludeCommands || log.source.firstFailure != nil
+    }
 
     package init(on disk: Source, isNode: Bool = true) throws(RestorationFailure) {
         log = try ClosedLog(on: disk, isNode: isNode)
@@ -62,25 +69,28 @@ package struct StoredLog<Source: Disk> {
         in file: SegmentFile,
         _ body: (StoredRecords.Stored, Sequence, Timestamp, [UInt8]) throws -> Void
     ) throws {
-        let bytes = try log.bytes(of: file, on: disk)
         var failure: (any Error)?
-        try file.forEachEvent(in: bytes) { stored, sequence, time in
-            guard failure == nil else { return }
-            do { try body(stored, sequence, time, bytes) } catch { failure = error }
+        do throws(RestorationFailure) {
+            let bytes = try log.bytes(of: file, on: disk)
+            try file.forEachEvent(in: bytes) { stored, sequence, time in
+                guard failure == nil else { return }
+                do { try body(stored, sequence, time, bytes) } catch { failure = error }
+            }
+        } catch {
+            guard skipsUnreadable else { throw error }
         }
         if let failure { throw failure }
     }
 
-    /// The unique_id and first sequence of each event from `start` on that has one of the marks.
-    func events(marked marks: Set<Digest>, from start: Sequence = .zero) throws
-        -> [Digest: (id: String, sequence: Sequence)]
-    {
-        var found: [Digest: (id: String, sequence: Sequence)] = [:]
-        try forEachEvent(from: marks.isEmpty ? .greatest : start) { stored, sequence, _, bytes in
+    /// The events that have one of the marks.
+    func events(marked marks: Set<Digest>) throws -> [Digest: MarkedEvents] {
+        var found: [Digest: MarkedEvents] = [:]
+        try forEachEvent(from: marks.isEmpty ? .greatest : .zero) { stored, sequence, _, bytes in
             guard let (id, _) = LostRevisions.revision(of: stored, in: bytes),
-                case let mark = mark(of: id), marks.contains(mark), found[mark] == nil
+                case let mark = mark(of: id), marks.contains(mark)
             else { return }
-            found[mark] = (String(decoding: id, as: UTF8.self), sequence)
+            found[mark, default: MarkedEvents()].uniqueID = id
+            found[mark]?.sequences.append(sequence)
         }
         return found
     }

@@ -16,7 +16,7 @@ const KINDS = {
   access: ["Users, tokens and roles", "users/*", "tokens/create", "tokens/revoke", "roles/*", "sso/*"],
   applications: ["Applications", "applications/*"],
   logins: ["Logins, also failed ones", "sessions/*", "tokens/refuse"],
-  erasures: ["Erasures and retention", "audit_events_fmp/erase", "audit_events_fmp/remove", "compactions/*", "retention/*"],
+  erasures: ["Erasures and retention", "audit_events_fmp/erase", "audit_events_fmp/remove", "cluster/decline_erasures", "compactions/*", "retention/*"],
   holds: ["Holds", "holds/*", "case_holds/*"],
   monitors: ["Monitors and alerts", "monitors/*", "incidents/*", "scripts/*", "alerts/*", "mail/*", "notifications/*"],
   sinks: ["Sinks and subscriptions", "sinks/*", "subscriptions/*"],

@@ -27,6 +27,7 @@ const ACTIONS = {
   "scripts/dismiss": "Dismissed a problem", "scripts/undismiss": "Undid a dismissal",
   "scripts/retire": "Stopped watching a job", "scripts/unretire": "Resumed watching a job", "alerts/update": "Changed the alert rules",
   "notifications/read": "Marked a notification as read", "cluster/settings": "Changed settings", "cluster/backup": "Started a backup", "cluster/recover": "Recovered from old stores",
+  "cluster/decline_erasures": "Undid erasures in a restore",
   "nodes/repair": "Repaired altered files", "nodes/alarm": "Found altered files",
   "sessions/refuse": "Refused logins", "tokens/refuse": "Refused a token", "cluster/upgrade": "Finished an upgrade",
   "members/create": "Added a node", "members/update": "Changed a node's address", "members/promote": "Made a node a voter", "members/delete": "Removed a node",

@@ -28,6 +28,7 @@ const [FIRST_LINES, MORE_LINES] = [20, 500];
 /** Characters of a long value that are kept on each side of what changed. */
 const CONTEXT = 30;
 const LATE_START = "The start of this run arrived after its end, and changed nothing.";
+const LATE_REVISION = "This revision arrived after a newer one, and changed nothing.";
 
 /**
  * All revisions that the user may read, the oldest first.
@@ -116,7 +117,7 @@ function historyLines(revisions) {
     const missing = Math.max(stubs.length, row.revision - revision - 1);
     if (missing) lines.push({ changes: [], remark: gapRemark(missing, stubs) });
     if (row.current === false) {
-      lines.push(row.compacted ? { changes: [], remark: `${LATE_START} It was removed to save space.` } : { row, changes: [], remark: LATE_START });
+      lines.push(row.compacted ? { changes: [], remark: `${LATE_REVISION} It was removed to save space.` } : { row, changes: [], remark: row.alerts_suppressed ? LATE_REVISION : LATE_START });
       [revision, stubs] = [row.revision, []];
       continue;
     }

@@ -11,6 +11,8 @@ package struct BulkOptions: Equatable, Sendable {
     private(set) var arrival: Timestamp = .absent
     /// Whether the events raise no alert and open no incident.
     package var suppressesAlerts: Bool = false
+    /// Whether the events get a `RecoveredMark`.
+    private(set) var areRecovered: Bool = false
     /// Whether receipts say if their revision is not current, or compacted.
     private var marksReceipts: Bool = false
 
@@ -33,6 +35,10 @@ package struct BulkOptions: Equatable, Sendable {
         .query(
             "alerts", .flag,
             "false: the events raise no alert and open no incident; needs events/suppress_alerts"),
+        .query(
+            "recovered", .flag,
+            "a revision replaces the current one only if that is not above its expected_revision, and is otherwise recorded as not current"
+        ),
     ]
 
     package init(dateOrder: TimeConventions.DateOrder? = nil) { self.dateOrder = dateOrder }
@@ -63,7 +69,12 @@ package struct BulkOptions: Equatable, Sendable {
         }
         suppressesAlerts =
             request.query.word("alerts") != nil && !request.query.flag("alerts", &faults)
+        areRecovered = request.query.flag("recovered", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
+        guard !areRecovered || state.logRules.placesRecoveredRevisions else {
+            throw Refusal(
+                unfinishedUpgrade: "Recovered revisions need `daybook upgrade finish` first.")
+        }
         guard suppressesAlerts else { return }
         guard state.logRules >= .v4 else {
             throw Refusal(

@@ -63,6 +63,7 @@ package struct EventIngest {
         appendRecord(bulkParameters.text, by: credential, state)
         if bulk.options.suppressesAlerts { RecordEncoder.suppressAlerts(at: offset, in: &draft) }
         bulk.options.correction.mark(at: offset, in: &draft)
+        if bulk.options.areRecovered, refusal == nil { RecoveredMark.set(at: offset, in: &draft) }
         return .event(
             uniqueID: Array(bulkParameters.text[parsing.parameters.uniqueID]),
             expected: parsing.expected, refusalOfNew: refusal)
