@@ -8,6 +8,8 @@ package import SegmentLog
 package struct LaterRemovals {
     /// Sequences that the record of an erasure names, as in a leader's. Older ones are erased too.
     private static let namedSequences: Int = 1_000
+    /// The details of a repeated change, by which a later restore tells it from a decision.
+    static let details: [UInt8] = .init(#"{"reason":"a restore repeated this change"}"#.utf8)
 
     package private(set) var erasures: LostErasures = .init()
     package private(set) var changes: [RepeatedChange] = []
@@ -61,10 +63,9 @@ package struct LaterRemovals {
         if let decline = erasures.decline {
             repeated(.look(at: []), ErasureDecline.action, "", decline.details)
         }
-        let reason = Array(#"{"reason":"a restore repeated this change"}"#.utf8)
-        for one in changes { repeated(one.change, one.action, one.subject, reason) }
+        for one in changes { repeated(one.change, one.action, one.subject, Self.details) }
         for (change, action, subject) in stops.map(\.recorded) {
-            repeated(.directory(change), action, subject, reason)
+            repeated(.directory(change), action, subject, Self.details)
         }
     }
 

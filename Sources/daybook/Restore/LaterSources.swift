@@ -29,22 +29,31 @@ struct LaterSources {
             arguments.value("apply-erasures") == nil
                 || arguments.isSet("apply-erasures") != declines
         else { throw UsageError("to undo erasures, give only --without-erasures") }
-        named = try arguments.all("old-store").flatMap { path in
-            [try StoreDirectory(path)].filter { !$0.isRehearsal } + OldStores.list(in: path)
-        }
-        var logs: [StoredLog<DirectoryDisk>] = []
+        let given = try arguments.all("old-store").map { try StoreDirectory($0) }
+        named = given.flatMap { [$0] + OldStores.list(in: $0.path) }
         let stores = (replaced + named).map { [$0.path] } + backup.otherSeries
+        guard !stores.isEmpty, let source = OldStores.read(backup.directory) else { return }
+        var logs: [StoredLog<DirectoryDisk>] = []
         // If a series' last backup is damaged, the one before may know more.
         for paths in stores {
             for path in paths {
                 let log = (try? StoreDirectory(path)).flatMap(OldStores.read)
-                if let log { logs.append(log) }
+                let isRelated = log.map(source.isRelated) == true
+                if let store = given.first(where: { $0.path == path }),
+                    store.isRehearsal || !isRelated
+                {
+                    throw CommandFailure(
+                        .refused,
+                        "--old-store \(path) "
+                            + (log == nil
+                                ? "cannot be read: run `daybook doctor` on it"
+                                : "is a rehearsal, or a store of another Daybook"))
+                }
+                if let log, isRelated { logs.append(log) }
                 if log?.hasLoss == false { break }
                 damaged.append(path)
             }
         }
-        guard !logs.isEmpty, let source = OldStores.read(backup.directory) else { return }
-        logs = logs.filter(source.isRelated)
         end = logs.compactMap(\.lastRecordedAt).max()
         removals = try LaterRemovals(after: source, in: logs, declinesErasures: declines)
     }

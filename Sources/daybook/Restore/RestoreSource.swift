@@ -32,7 +32,7 @@ final class RestoreSource {
     /// Opens and validates the source, before anything is written. Call `close` afterwards.
     init(
         _ path: String, _ arguments: Arguments, output: String,
-        replacing replacement: StoreReplacement? = nil
+        replacing replacement: StoreReplacement? = nil, oldStores: [StoreDirectory] = []
     )
         throws
     {
@@ -56,7 +56,7 @@ final class RestoreSource {
         self.room = room
         self.dropsDamaged = dropsDamaged
         later = try LaterSources(
-            after: backup, replaced: replacement?.oldStores(beside: backup.directory) ?? [],
+            after: backup, replaced: replacement?.oldStores(beside: backup.directory) ?? oldStores,
             arguments)
         otherBackups = backup.otherBackups
         isOpen = true

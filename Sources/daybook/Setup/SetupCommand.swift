@@ -46,7 +46,7 @@ enum SetupCommand {
             arguments, file: TargetKeyFile(beside: "\(directory)/genesis"))
         let source = try backup(in: arguments, for: directory)
         defer { source?.close() }
-        let restored: Restored?
+        let restored: (log: Restored, oldStores: OldStores)?
         do {
             restored = try make(
                 hosts, in: directory, port: port, days: days, shared: shared ?? [], from: source,
@@ -58,17 +58,14 @@ enum SetupCommand {
                     + (SmallFile.exists(directory)
                         ? ". Remove it before you run the command again" : ""))
         }
-        StandardStream.output.write(next(hosts, directory, port, restored))
+        StandardStream.output.write(next(hosts, directory, port, restored?.log))
         HostFiles.warnIfPrivileged(port)
         if let restored, let source {
             let checklist = RestoreChecklist(
-                restored, from: source, hasNewTLS: true,
+                restored.log, from: source, hasNewTLS: true,
                 targetKey: targets.installed,
                 keyPlace: "beside the genesis file of each gateway",
-                oldStores: OldStores(
-                    beside: source.directory, in: Installation.local.dataDirectory,
-                    backups: source.otherBackups, named: source.later.named,
-                    flags: " --token-file ADMIN-TOKEN"))
+                oldStores: restored.oldStores)
             StandardStream.output.write(
                 "restored from: \(Printable.text(source.chosenPath))\n" + checklist.text)
         }
@@ -80,7 +77,9 @@ enum SetupCommand {
         in arguments: Arguments, for directory: String
     ) throws -> RestoreSource? {
         if let path = arguments.value("restore") {
-            return try RestoreSource(path, arguments, output: directory)
+            return try RestoreSource(
+                path, arguments, output: directory,
+                oldStores: OldStores.list(in: Installation.local.dataDirectory))
         }
         guard arguments.origins["target-key"] != .flag else {
             throw UsageError("--target-key needs --restore")
@@ -124,7 +123,7 @@ enum SetupCommand {
     private static func make(
         _ hosts: SetupHosts, in directory: String, port: UInt16, days: Int, shared: [String],
         from source: RestoreSource?, _ targets: RestoredTargets
-    ) throws -> Restored? {
+    ) throws -> (log: Restored, oldStores: OldStores)? {
         let authority = try CertificateAuthority.make(name: "daybook cluster")
         let files = hosts.names.enumerated().map { place, host in
             HostFiles(node: NodeID(UInt32(place + 1)), host: host, port: port, sharedNames: shared)
@@ -138,11 +137,11 @@ enum SetupCommand {
             }, genesis: genesisPath, token: "\(directory)/admin-token",
             restore: source.map { _ in GenesisFile.unfinishedRestore })
         let restored = try source.map { try restore($0, founding: entry, in: directory) }
-        let file = try GenesisFile(entry, restore: restored?.name)
+        let file = try GenesisFile(entry, restore: restored?.log.name)
         if restored != nil { try file.write(to: genesisPath) }
-        if let restored, let source { try targets.install(for: restored, from: source) }
+        if let restored, let source { try targets.install(for: restored.log, from: source) }
         let targetKey = TargetKeyFile(beside: genesisPath)
-        if !targetKey.exists, restored?.losses.needsTargetKey != true {
+        if !targetKey.exists, restored?.log.losses.needsTargetKey != true {
             try targetKey.write(.random())
         }
         for host in files {
@@ -155,12 +154,16 @@ enum SetupCommand {
 
     private static func restore(
         _ source: RestoreSource, founding genesis: Entry, in directory: String
-    ) throws -> Restored {
+    ) throws -> (log: Restored, oldStores: OldStores) {
         let path = "\(directory)/\(RestoredArchive.folder)"
         try SmallFile.createDirectory(path)
         let restored = try source.restore(into: DirectoryDisk(path: path), founding: genesis)
+        let oldStores = OldStores(
+            beside: try? StoreDirectory(path), in: Installation.local.dataDirectory,
+            backups: source.otherBackups, named: source.later.named,
+            flags: " --token-file ADMIN-TOKEN")
         try RestoredArchive.pack(in: directory)
-        return restored
+        return (restored, oldStores)
     }
 
     private static func next(

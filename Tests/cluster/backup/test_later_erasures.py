@@ -69,7 +69,7 @@ class TestLaterErasures:
 
     @pytest.mark.parametrize("flags", [("--apply-erasures=false",), ("--apply-erasures", "--without-erasures")])
     def test_only_that_flag_undoes_them(self, box, older, flags):
-        assert "give only --without-erasures" in restore(box, older, *flags)
+        assert "give only --without-erasures" in restore(box, older, *flags, code=2)
 
     def test_an_unreadable_newer_backup_is_named(self, box, older):
         copy = box.fresh("copy")

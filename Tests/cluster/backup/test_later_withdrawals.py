@@ -58,7 +58,7 @@ def test_no_ended_access_works_from_the_first_start_on(server, source):
     api(server, "sessions/delete", token=ended)
     server.run("role", "update", "planox2/clerk", "--permission", "events/replay", "--permission", "events/subscribe")
     server.run("role", "delete", "planox2/temp")
-    api(server, "routes/withdraw", route="users/client_register")
+    server.call("POST", "/api/v1/routes/withdraw", {"route": "users/client_register"})
     server.run("hold", "add", "held", "--reason", "audit")
     if source == "newer backup":
         back_up(server)
@@ -82,18 +82,49 @@ def test_no_ended_access_works_from_the_first_start_on(server, source):
 
 def test_access_that_was_granted_again_and_holds_that_were_released_stay_so(server):
     create_user(server, "ada")
-    create_user(server, "promoted", "planox2/auditor")
+    create_user(server, "promoted", "planox2/administrator")
     first = back_up(server)
     api(server, "users/update", id="ada@example.com", access="none")
     api(server, "users/update", id="promoted@example.com", roles=[], cluster_administrator=True)
     server.run("hold", "add", "run", "--reason", "audit")
     replace(server, first)
-    assert not logs_in(server, "ada") and roles(server, "promoted") == ["planox2/auditor"]
+    assert not logs_in(server, "ada") and roles(server, "promoted") == ["planox2/administrator"]
     api(server, "users/update", id="ada@example.com", records=["employee"])
     server.run("hold", "delete", "run")
     for source in (back_up(server), first):
         replace(server, source)
         assert logs_in(server, "ada") and not server.run("hold", "list", "--json").rows
+
+
+def test_a_store_that_turns_up_later_is_not_overruled_by_repeated_or_other_changes(server):
+    create_user(server, "ada", "planox2/administrator")
+    first = back_up(server)
+    api(server, "users/update", id="ada@example.com", roles=[])
+    back_up(server)
+    api(server, "users/update", id="ada@example.com", password="another-good-password")
+    server.stop()
+    old = (server.data() / "node").rename(server.directory / "old")
+    replace(server, first)
+    api(server, "users/update", id="ada@example.com", first_name="Ada")
+    assert logs_in(server, "ada") and roles(server, "ada") == []
+    replace(server, first, "--keep-tokens", "--old-store", old)
+    assert not logs_in(server, "ada")
+
+
+def test_an_old_store_of_another_daybook_is_refused(server, start_cluster):
+    other = start_cluster(serve=True)
+    other.stop()
+    words = ("restore", back_up(server), "--data", server.directory / "new", "--old-store", other.data())
+    assert "a store of another Daybook" in server.offline(*words, code=1).stderr
+
+
+def test_setup_repeats_an_erasure_and_does_not_advise_recovering_it(server):
+    server.append([event("erased")], server.token)
+    first = back_up(server)
+    server.run("erase", "erased", "--reason", "request", "--wait")
+    back_up(server)
+    said = server.offline("setup", "--hosts", "a.test,b.test,c.test", "--restore", first, "--out", server.directory / "setup").stdout
+    assert "[x] 1 erasure" in said and "daybook recover" not in said
 
 
 def test_a_case_whose_scope_was_changed_holds_both(server):
@@ -144,7 +175,7 @@ def test_each_of_three_nodes_repeats_what_an_old_store_has(start_cluster):
     cluster.offline("init", "cluster", "--genesis", genesis, "--admin-token-file", cluster.directory / "new-token", "--members", members)
     for node in cluster.founders:
         shutil.rmtree(cluster.data(node))
-        flags = ("--genesis", genesis, "--node", node, "--keep-tokens", "--old-store", old)
+        flags = ("--genesis", genesis, "--node", str(node), "--keep-tokens", "--old-store", old)
         cluster.offline("restore", backup, "--data", cluster.data(node), *flags)
     cluster.start_all()
     assert [row["unique_id"] for row in cluster.replay() if "script_name" in row] == ["kept"]

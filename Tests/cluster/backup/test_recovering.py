@@ -28,7 +28,7 @@ def back_up(server):
 def replace_unseen(server):
     """Restores while the old store is out of sight. Returns the words of the command that recovers it."""
     server.stop()
-    old = server.data().rename(server.directory / "old")
+    old = (server.data() / "node").rename(server.directory / "old")
     replace(server)
     return ["recover", old, "--data", server.data()]
 

@@ -24,6 +24,7 @@ from support.wire import event
 
 # The changes whose effect `restore` repeats, with the check of that effect in `Story.check_repeated`.
 REPEATED = {"tokens/revoke", "users/delete", "holds/create", "case_holds/create"}
+ROUTINE = ("compactions/", "audit_events_fmp/", "cluster/signing_key", "sessions/", "tokens/refuse")
 
 
 @dataclass
@@ -127,8 +128,9 @@ class Story:
         if served := sorted(self.served()):
             name = self.rng.choice(served)
             waits = self.rng.random() < 0.3
-            is_unfinished = waits and any(self.server.data().glob("set-aside-*"))
-            self.server.run("erase", name, "--reason", "request", *["--wait"] * waits, code=3 * is_unfinished)
+            done = self.server.run("erase", name, "--reason", "request", *["--wait"] * waits, code=None)
+            # The status names a set-aside store for a moment after it is deleted.
+            assert done.returncode == 3 * (waits and "the set-aside store" in done.output), done.output
             self.model.erased.add(name)
             self.model.undone.discard(name)
             self.model.current.pop(name, None)
@@ -158,7 +160,7 @@ class Story:
         for row in self.administration(before[0]["sequence"] + 1 if before else 0):
             if row["action"] == "sinks/delete":
                 self.model.deleted_sinks[name] = self.count
-            if not row["action"].startswith(("compactions/", "audit_events_fmp/", "cluster/signing_key")):
+            if not row["action"].startswith(ROUTINE):
                 self.model.changes.append(Change(row, name, len(self.outputs)))
 
     def back_up(self) -> None:

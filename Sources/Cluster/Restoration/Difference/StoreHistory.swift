@@ -41,6 +41,10 @@ struct AdministrativeChange {
     let moment: Moment
     let action: String
     let subject: String
+    /// Whether a restore has only repeated it.
+    let isRepeated: Bool
+    /// For an update of a user, the words of its details, which name the members that it sets.
+    let members: Set<Substring>?
 
     /// Names what is changed, such as `users:ID`. An application's settings are not the application.
     var object: String {
@@ -121,9 +125,13 @@ package struct StoreHistory<Source: Disk> {
     func changes(of object: String) -> [AdministrativeChange] { changesByObject[object] ?? [] }
 
     /// Whether an old store has the last change of the objects; nil if none is on record since its fork.
-    func isLast(_ index: Int, toChange objects: [String]) -> Bool? {
-        let later = objects.flatMap(changes(of:)).filter {
-            $0.store > 0 || $0.moment.sequence >= stores[index].fork.sequence
+    ///
+    /// Another store's change counts only if somebody decided it, and for a user if it sets one of `members`.
+    func isLast(_ index: Int, toChange objects: [String], _ members: [Substring] = []) -> Bool? {
+        let later = objects.flatMap(changes(of:)).filter { change in
+            change.store == index
+                || !change.isRepeated && change.members?.isDisjoint(with: members) != true
+                    && (change.store > 0 || change.moment.sequence >= stores[index].fork.sequence)
         }
         return later.map(\.moment).max().map { last in
             later.contains { $0.store == index && $0.moment == last }
@@ -132,9 +140,9 @@ package struct StoreHistory<Source: Disk> {
 
     /// Whether an old store has the newest state of the objects. If records of changes have expired or
     /// were erased there, it has, unless the present store may lack such records too.
-    func decides(_ index: Int, about objects: [String]) -> Bool {
+    func decides(_ index: Int, about objects: [String], _ members: [Substring] = []) -> Bool {
         let (old, ledger) = (stores[index], present.ledger)
-        return isLast(index, toChange: objects)
+        return isLast(index, toChange: objects, members)
             ?? (old.isWhole && old.ledger.rules.version >= ledger.rules.version
                 && (old.fork.sequence >= present.log.nextSequence
                     || present.isWhole && ledger.expiryBound ?? .absent <= old.fork.time))
@@ -170,10 +178,14 @@ package struct StoreHistory<Source: Disk> {
                 store.restores.append((sequence, token, isKept))
             }
             guard !AdministrativeChange.isRoutine(action) else { return }
+            let words = String(decoding: action == "users/update" ? details : [], as: UTF8.self)
+                .split { !$0.isLetter && $0 != "_" }
             changes.append(
                 AdministrativeChange(
                     store: index, moment: store.moment(of: sequence, at: time), action: action,
-                    subject: String(decoding: bytes[record.scriptName], as: UTF8.self)))
+                    subject: String(decoding: bytes[record.scriptName], as: UTF8.self),
+                    isRepeated: details == LaterRemovals.details,
+                    members: words.isEmpty ? nil : Set(words)))
         }
         stores[index] = store
     }

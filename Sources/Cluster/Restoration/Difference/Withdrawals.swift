@@ -112,8 +112,11 @@ struct Withdrawals<Source: Disk> {
                 .token, token.name.isEmpty ? "\(token.id)" : token.name, .revokeToken(token.id),
                 as: "tokens/revoke", of: "\(token.id)")
         }
-        for session in now.sessions where session.createdAt <= old.fork.time {
-            guard let user = now.user(session.user) else { continue }
+        for session in now.sessions {
+            guard let user = now.user(session.user),
+                session.createdAt <= old.fork.time
+                    || !history.changes(of: "sessions:\(session.id)").isEmpty
+            else { continue }
             // The provider's roles are renewed only by signing in again.
             let hasLostRole = then.user(user.id).map {
                 !user.mappedRoles.allSatisfy($0.mappedRoles.contains)
@@ -140,13 +143,19 @@ struct Withdrawals<Source: Disk> {
                 .deletedUser, user.email, .directory(.deleteUser(user.id)), as: "users/delete",
                 of: subject)
         }
-        guard history.decides(index, about: ["users:\(subject)"]) else { return }
-        if let change = then.narrowing(user, to: row) {
+        let access: [Substring] = [
+            "records", "roles", "cluster_administrator", "assigned_roles_only",
+        ]
+        if history.decides(index, about: ["users:\(subject)"], access),
+            let change = then.narrowing(user, to: row)
+        {
             add(
                 .narrowedUser, user.email, .directory(.updateUser(change)), as: "users/update",
                 of: subject)
         }
-        guard let user = now.user(user.id), let change = user.lockingOut(unlessLike: row) else {
+        guard history.decides(index, about: ["users:\(subject)"], ["password", "sso_subject"]),
+            let user = now.user(user.id), let change = user.lockingOut(unlessLike: row)
+        else {
             return
         }
         add(.password, user.email, .directory(.updateUser(change)), as: "users/update", of: subject)
