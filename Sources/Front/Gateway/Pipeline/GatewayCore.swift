@@ -169,7 +169,12 @@ package struct GatewayCore {
             try Authorization.requireDeployed(route.permission, state)
             try route.validateContentType(head, bytes)
             if incoming.isOversized, route.body != .output { throw route.oversize(head, bytes) }
-            return (try decode(route, incoming, bytes).validated(), route)
+            let plan: RequestPlan = try decode(route, incoming, bytes).validated()
+            if route === EventRoutes.create {
+                features.refusedPosts.noteAccepted(
+                    parameters, from: incoming.source.address, at: incoming.time.wall, state)
+            }
+            return (plan, route)
         } catch {
             if route.access == .pingKey, error.status == .invalidToken {
                 var response = PingRoutes.unknownKey(incoming.id)
@@ -282,10 +287,6 @@ package struct GatewayCore {
         try PathObject.requireReach(&request, bytes, state)
         let plan: RequestPlan = try route.handler(&request, bytes, state, &features)
         memo = request.memo
-        if route === EventRoutes.create {
-            features.refusedPosts.noteAccepted(
-                request.parameters.set, from: incoming.source.address, at: time.wall, state)
-        }
         if let times = request.timesRead { handling.timesRead = times.header }
         // Record the session's use. The compatible API does so after the handler, because there a
         // refused request does not count as a use.
