@@ -25,7 +25,8 @@ extension Directory {
         for (record, slug) in PersonRecords.all where !row.records.contains(record) {
             let isReplaced =
                 !row.records.isEmpty
-                && (givesNoRoles || roles.filter { $0.slug == slug }.allSatisfy(isCovered))
+                && (givesNoRoles
+                    || roles.filter { $0.slug == slug && !$0.isAssignedOnly }.allSatisfy(isCovered))
             if !isReplaced { records.remove(record) }
         }
         if records != user.records || keepsOut(row) && !keepsOut(user) { change.records = records }

@@ -62,11 +62,21 @@ struct Withdrawals<Source: Disk> {
         as action: String, of subject: String
     ) {
         let time = history.present.ledger.lastTimestamp
+        // The ledger would end these by itself, but nobody would be told.
+        for id in now.tokens(endingWith: change, rules: .newest, at: time) {
+            if let token = now.token(id) { revoke(token) }
+        }
         guard kind == .hold || now.apply(change, at: time, endingLostAccess: true) else { return }
         all.append(
             RepeatedChange(
                 kind: kind, name: name, change: change, store: index, action: action,
                 subject: subject))
+    }
+
+    private mutating func revoke(_ token: TokenRow) {
+        add(
+            .token, token.name.isEmpty ? "\(token.id)" : token.name, .revokeToken(token.id),
+            as: "tokens/revoke", of: "\(token.id)")
     }
 
     private mutating func compareHolds() {
@@ -108,9 +118,7 @@ struct Withdrawals<Source: Disk> {
                 token.createdAt <= old.fork.time && !founders.contains { $0.token == token.id }
             guard then.token(token.id).map({ $0.revokedAt != nil }) ?? (hasReplaced && isShared)
             else { continue }
-            add(
-                .token, token.name.isEmpty ? "\(token.id)" : token.name, .revokeToken(token.id),
-                as: "tokens/revoke", of: "\(token.id)")
+            revoke(token)
         }
         for session in now.sessions {
             guard let user = now.user(session.user),
