@@ -240,6 +240,10 @@ import Testing
         site.wait(1)
         site.post(.create(token: "old"))
         #expect(site.failing.map(\.count) == [11])
+        site.wait(1)
+        site.post(.create())
+        try site.restart()
+        #expect(site.failing.map(\.count) == [11])
     }
 
     @Test func `the same script at another address ends nothing`() {

@@ -83,8 +83,8 @@ package struct RefusalBook: Equatable, Sendable {
 /// 2. It is failing once a spell has ten refusals, or three spells span twelve hours. So a busy
 ///    program is found at once, a nightly job in its third night, and a few trials in a working day never.
 /// 3. It stays failing for twice its longest pause between spells: at least an hour, at most 26.
-/// 4. If its last post lacked only a good token, it is mended as soon as that job posts with one,
-///    until the next refusal.
+/// 4. If its last post lacked only a good token, it is mended as soon as that job posts with one.
+///    Another refusal disproves that, as with two hosts behind one address, and then only time ends it.
 ///
 /// Other recorded events end nothing: often a job's start is recorded, and only its stop is refused.
 package struct RefusalRow: Equatable, Sendable {
@@ -103,6 +103,7 @@ package struct RefusalRow: Equatable, Sendable {
     private var longestPause: UInt64 = 0
     private var countedPartialAt: Timestamp?
     private var isMended: Bool = false
+    private var hasRelapsed: Bool = false
 
     fileprivate init(_ count: RefusedPostCount) {
         total = count
@@ -129,12 +130,12 @@ package struct RefusalRow: Equatable, Sendable {
             longestPause = max(longestPause, Self.distance(total.lastAt, count.firstAt))
         }
         total.add(count)
-        if total.lastAt == count.lastAt { isMended = false }
+        if isMended, total.lastAt == count.lastAt { (isMended, hasRelapsed) = (false, true) }
         countInSpell(count)
     }
 
     fileprivate mutating func note(_ accepted: RefusalReport.AcceptedJob) {
-        if total.job == accepted.job, total.lastAt <= accepted.time { isMended = true }
+        if total.job == accepted.job, total.lastAt <= accepted.time { isMended = !hasRelapsed }
     }
 
     private mutating func countInSpell(_ count: RefusedPostCount) {
@@ -158,12 +159,13 @@ package struct RefusalRow: Equatable, Sendable {
         longestPause = try cursor.integer(bytes)
         countedPartialAt = try cursor.optionalTime(bytes)
         isMended = try cursor.flag(bytes)
+        hasRelapsed = try cursor.flag(bytes)
     }
 
     fileprivate func append(to bytes: inout [UInt8]) {
         total.append(to: &bytes)
         for number in [postsInSpell, spells, longestPause] { bytes.append(littleEndian: number) }
         bytes.append(optional: countedPartialAt)
-        bytes.append(isMended ? 1 : 0)
+        bytes += [isMended ? 1 : 0, hasRelapsed ? 1 : 0]
     }
 }
