@@ -171,8 +171,10 @@ package enum Mandrill {
     /// Whether a stored reason is that of a `refusal` of the recipient's address.
     static func isAboutRecipient(_ reason: String) -> Bool { kind(ofStored: reason) == .lasting }
 
-    /// Whether a stored reason says that Mandrill keeps the account's mail without sending it.
-    static func isHeld(_ reason: String) -> Bool { kind(ofStored: reason) == .held }
+    /// Whether a stored reason says that Mandrill keeps the account's mail until somebody acts.
+    static func isHeld(_ reason: String) -> Bool {
+        kind(ofStored: reason) == .held && !reason.hasSuffix("hourly-quota-exhausted")
+    }
 
     private static func kind(ofStored text: String) -> MailFailure.Kind? {
         let parts: [Substring] = text.split(separator: ": ", maxSplits: 1)
