@@ -28,7 +28,9 @@ import Testing
             var command = DirectoryCommand(
                 request: Identifier(high: 1, low: ledger.applied.value), author: TokenID(1),
                 change: change)
-            command.endsLostAccess = true
+            (command.endsLostAccess, command.endsTokens) = (
+                true, ledger.rules.version.endsTokensWithMakers
+            )
             try apply(log.directory(command))
         }
 
@@ -107,6 +109,7 @@ import Testing
         RecordEncoder.appendAdministration(
             action: "cluster/upgrade", subject: "", details: Array("{}".utf8), application: "",
             writtenBy: "w", to: &body)
+        WithdrawalMark.set(in: &body)
         ControlPayload.upgrade(applyRules: LogRules.v9.rawValue).append(to: &body)
         let entry: Entry = bench.log.entry(.upgrade, body, recordCount: 1)
         try bench.apply(entry)
@@ -115,6 +118,15 @@ import Testing
         #expect(
             clients.map(\.permissions.last)
                 == [Permission.readOwn, "audit_events_fmp/read", Permission.readOwn])
+    }
+
+    @Test func `an upgrade without the mark keeps its meaning`() throws {
+        var bench = try Bench(rules: .v8)
+        try bench.make(10, by: Bench.session)
+        try bench.commit(.directory(.deleteUser(Bench.eve)))
+        let entry: Entry = RulesTests.upgrade(&bench.log, to: LogRules.v9.rawValue)
+        try bench.apply(entry)
+        #expect(bench.active == [1, 10] && bench.ledger.directory.wideClientRoles.count == 3)
     }
 
     @Test func `a user's own tokens are no way in without the user`() throws {

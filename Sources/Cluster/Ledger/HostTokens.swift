@@ -17,7 +17,9 @@ extension Ledger {
             return []
         }
         let name: String = TokenRow.name(resetOn: node)
-        let hasFounded: Bool = genesis.members == [.single] && node == Member.single.id
+        let hasFounded: Bool =
+            (genesis.members == [.single] || genesis.isTokenOnHost)
+            && node == genesis.members.first?.id
         return directory.tokenTable.rows(in: .application("")).filter { row in
             row.id == founder.id
                 ? hasFounded

@@ -260,7 +260,7 @@ package struct Ledger {
         }
         begin(genesis, origin: genesis.clusterID)
         if rules.version >= .v3 { directory.beginWithOwners() }
-        if rules.version.limitsClients { directory.beginWithNarrowClients() }
+        if genesis.narrowsClients { directory.beginWithNarrowClients() }
         if rules.version.hasDefaultTimes { directory.begin(inZone: genesis.timeZone) }
         directory.insert(genesis.administrator)
     }
@@ -376,7 +376,9 @@ package struct Ledger {
             version: directory.version + 1, time: header.timestamp, change: change,
             endsLostAccess: command.endsLostAccess,
             savesRememberMe: directory.userRemembered(by: change, rules: rules.version) != nil)
-        guard !command.endsLostAccess || rules.version >= .v6, apply(applied) else {
+        guard !command.endsLostAccess || rules.version >= .v6,
+            apply(applied, endingTokens: command.endsTokens)
+        else {
             throw .malformed(header.index, offset: start)
         }
         if case .directory(let change) = change, let first = change.readerStart,
@@ -396,9 +398,8 @@ package struct Ledger {
     }
 
     /// Changes the directory, and revokes the tokens that end with that; false if it does not fit.
-    private mutating func apply(_ applied: AppliedChange) -> Bool {
-        let endsTokens = applied.endsLostAccess && rules.version.endsTokensWithMakers
-        let before: Directory? = endsTokens ? directory : nil
+    private mutating func apply(_ applied: AppliedChange, endingTokens: Bool) -> Bool {
+        let before: Directory? = endingTokens ? directory : nil
         guard directory.apply(applied) else { return false }
         changes.append(applied)
         guard let before else { return true }

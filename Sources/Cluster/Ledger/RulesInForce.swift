@@ -52,7 +52,8 @@ extension Ledger {
         if version.hasDefaultTimes, !rules.version.hasDefaultTimes {
             derive(.unsetDateOrders, at: header.timestamp)
         }
-        for change in directory.withdrawals(from: rules.version, to: version) {
+        for change in directory.withdrawals(from: rules.version, to: version)
+        where WithdrawalMark.isSet(on: record, in: entry.bytes.span) {
             derive(change: change, at: header.timestamp)
         }
         rules = RulesInForce(version, since: header.index)

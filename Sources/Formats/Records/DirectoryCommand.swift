@@ -149,6 +149,11 @@ package struct DirectoryCommand: Equatable, Sendable {
     /// Whether the change also ends the sessions and mapped roles that it leaves without a basis, and
     /// under `LogRules.v9` the administrators' tokens. The leader sets it, from `LogRules.v6` on.
     package var endsLostAccess: Bool = false
+    /// Whether it also revokes the administrators' tokens that it leaves without a basis. The leader
+    /// sets it, from `LogRules.v9` on.
+    package var endsTokens: Bool = false
+    /// The byte in front of such a change, and of its `LostAccessMark`. No change has this kind.
+    private static let tokensMark: UInt8 = 70
 
     package init(request: Identifier, author: TokenID, change: Change) {
         self.request = request
@@ -191,13 +196,15 @@ package struct DirectoryCommand: Equatable, Sendable {
             default: self.change
             }
         var copy = DirectoryCommand(request: request, author: author, change: change)
-        copy.endsLostAccess = endsLostAccess
+        (copy.endsLostAccess, copy.endsTokens) = (endsLostAccess, endsTokens)
         return copy
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         request = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
         author = TokenID(try cursor.integer(bytes))
+        endsTokens = cursor.remaining > 0 && bytes[cursor.offset] == Self.tokensMark
+        if endsTokens { _ = try cursor.take(1) }
         endsLostAccess = LostAccessMark.read(&cursor, bytes)
         change = try Change(&cursor, bytes)
     }
@@ -205,6 +212,7 @@ package struct DirectoryCommand: Equatable, Sendable {
     package func append(to bytes: inout [UInt8]) {
         request.append(to: &bytes)
         bytes.append(littleEndian: author.value)
+        if endsTokens { bytes.append(Self.tokensMark) }
         if endsLostAccess { bytes.append(LostAccessMark.byte) }
         change.append(to: &bytes)
     }

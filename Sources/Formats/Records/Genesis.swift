@@ -28,9 +28,16 @@ package struct Genesis: Equatable, Sendable {
     package let administrator: TokenRow
     /// The founding machine's, with which applications begin. Before `LogRules.v9` it is UTC.
     package let timeZone: String
+    /// Whether the first role `client` reads only its user's events. Some logs lack that under `LogRules.v9`.
+    package let narrowsClients: Bool
+    /// Whether a restore has put the administrator's token into the only member's directory.
+    package var isTokenOnHost: Bool = false
 
     /// Set in the number of members if a zone other than UTC follows the token.
     private static let zoneMark: UInt32 = 1 << 31
+    /// Set there for `narrowsClients` and `isTokenOnHost`.
+    private static let clientsMark: UInt32 = 1 << 30
+    private static let hostMark: UInt32 = 1 << 29
 
     package init(
         clusterID: Identifier, members: [Member], administrator: TokenRow,
@@ -39,6 +46,7 @@ package struct Genesis: Equatable, Sendable {
         self.timeZone = timeZone
         self.clusterID = clusterID
         applyRules = rules.rawValue
+        narrowsClients = rules.limitsClients
         self.members = members
         self.administrator = administrator
     }
@@ -58,7 +66,9 @@ package struct Genesis: Equatable, Sendable {
         clusterID = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
         applyRules = try cursor.integer(bytes)
         let markedCount = try cursor.integer(bytes, as: UInt32.self)
-        let count = markedCount & ~Self.zoneMark
+        let count = markedCount & ~(Self.zoneMark | Self.clientsMark | Self.hostMark)
+        narrowsClients = markedCount & Self.clientsMark != 0
+        isTokenOnHost = markedCount & Self.hostMark != 0
         guard (1...UInt32(Limits.members)).contains(count) else {
             throw ByteDefect(offset: cursor.offset)
         }
@@ -72,7 +82,7 @@ package struct Genesis: Equatable, Sendable {
         }
         self.members = members
         administrator = try TokenRow(&cursor, bytes)
-        timeZone = markedCount == count ? "UTC" : try cursor.timeZone(bytes)
+        timeZone = markedCount & Self.zoneMark == 0 ? "UTC" : try cursor.timeZone(bytes)
     }
 
     /// The first entry of the log, stamped `createdAt`.
@@ -85,7 +95,10 @@ package struct Genesis: Equatable, Sendable {
     package func append(to bytes: inout [UInt8]) {
         clusterID.append(to: &bytes)
         bytes.append(littleEndian: applyRules)
-        bytes.append(littleEndian: UInt32(members.count) | (timeZone == "UTC" ? 0 : Self.zoneMark))
+        var markedCount = UInt32(members.count) | (timeZone == "UTC" ? 0 : Self.zoneMark)
+        if narrowsClients { markedCount |= Self.clientsMark }
+        if isTokenOnHost { markedCount |= Self.hostMark }
+        bytes.append(littleEndian: markedCount)
         for member in members {
             bytes.append(littleEndian: member.id.value)
             bytes.append(counted: member.address)

@@ -240,7 +240,8 @@ enum RestoreCommand {
         do {
             let restore = GenesisFile.unfinishedRestore
             let entry = try Founding.writeCluster(
-                members, genesis: genesis, token: token, restore: restore)
+                members, genesis: genesis, token: token, restore: restore,
+                isTokenOnHost: members.count == 1 && arguments.value("admin-token-file") == nil)
             return try GenesisFile(entry, restore: restore)
         } catch let error as SystemError {
             throw CommandFailure(.local, "\(error)" + RestoreSource.incomplete(leftover))

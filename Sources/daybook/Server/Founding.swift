@@ -10,16 +10,18 @@ enum Founding {
     static let singleMember: Member = .single
 
     /// Makes a new cluster: its genesis entry and its administrator's token.
-    static func makeCluster(_ members: [Member], now: Timestamp) -> (genesis: Entry, token: String)
-    {
+    static func makeCluster(_ members: [Member], now: Timestamp, isTokenOnHost: Bool = false) -> (
+        genesis: Entry, token: String
+    ) {
         let secret = RandomBytes.make(count: TokenText.secretByteCount)
         let id = TokenID(RandomBytes.makeSeed())
         let administrator = TokenRow(
             id: id, kind: .administrator, application: "", name: "founding administrator",
             permissions: ["*"], secretDigest: SHA256().hash(secret), createdAt: now)
-        let genesis = Genesis(
+        var genesis = Genesis(
             clusterID: .random(), members: members.sorted { $0.id < $1.id },
             administrator: administrator, timeZone: ZoneDatabase.machineZone ?? "UTC")
+        genesis.isTokenOnHost = isTokenOnHost
         let text = TokenText(kind: .administrator, id: id, secret: secret).text
         return (genesis.entry(createdAt: now), text)
     }
@@ -28,9 +30,9 @@ enum Founding {
     /// `restore`: as in `GenesisFile`. Durable on return.
     static func writeCluster(
         _ members: [Member], genesis genesisPath: String, token tokenPath: String,
-        restore: String? = nil
+        restore: String? = nil, isTokenOnHost: Bool = false
     ) throws -> Entry {
-        let (entry, token) = makeCluster(members, now: .now)
+        let (entry, token) = makeCluster(members, now: .now, isTokenOnHost: isTokenOnHost)
         try SmallFile.writeDurably(tokenPath, Array((token + "\n").utf8), mode: 0o600)
         try LogKeyFile.write(for: try Genesis(entry), beside: genesisPath)
         try GenesisFile(entry, restore: restore).write(to: genesisPath)

@@ -251,10 +251,9 @@ def test_the_founders_host_is_not_removed_while_its_token_is_the_only_way_in(hos
 def test_tokens_that_a_restore_kept_outlast_the_new_clusters_hosts(hosts):
     kept = [hosts.admin_token, reset_token(hosts, 1)]
     hosts.stop(1)
-    hosts.offline("restore", hosts.data(), "--data", hosts.data(), "--replace", "--keep-tokens")
+    hosts.offline("restore", hosts.data(), "--data", hosts.data(), "--replace", "--keep-tokens", "--members", f"1={hosts.address(1)}")
     hosts.start_all()
     hosts.cluster_id = hosts.status()["cluster_id"]
-    hosts.run("member", "move", "1", "--address", hosts.address(1))
     own = [hosts.admin_token_file.read_text().strip(), reset_token(hosts, 1)]
     hosts.grow(2, 3)
     hosts.run("member", "delete", "1", to="b")

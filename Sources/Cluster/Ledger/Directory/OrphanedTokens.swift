@@ -32,7 +32,11 @@ extension Directory {
     package func tokens(
         endingWith change: DirectoryCommand.Change, rules: LogRules, at time: Timestamp
     ) -> [TokenID] {
-        guard rules.endsTokensWithMakers, change.mayTakeRights else { return [] }
+        guard rules.endsTokensWithMakers, change.mayTakeRights,
+            tokenTable.rows(in: .activeIn(application: "")).contains(where: {
+                maker(behind: $0.id) != nil
+            })
+        else { return [] }
         var copy: Directory = self
         guard copy.apply(change, at: time, endingLostAccess: true) else { return [] }
         return copy.orphanedTokens(since: self)

@@ -266,7 +266,8 @@ extension ReplicatedLog {
         var command = request.command
         let ended = ledger.directory.tokens(
             endingWith: command.change, rules: ledger.rules.version, at: turn.wall)
-        command.endsLostAccess = endsLostAccess(command.change, at: turn.wall) || !ended.isEmpty
+        command.endsTokens = !ended.isEmpty
+        command.endsLostAccess = command.endsTokens || endsLostAccess(command.change, at: turn.wall)
         let changed = directory(after: command.change, at: turn.wall)
         var kind = EntryKind.directory
         var body = request.record

@@ -47,15 +47,15 @@ extension Administration {
         filed?.application = ""
         filed?.changes = SettingChanges(from: versions[0], to: versions[1])
         var body = filed?.stored ?? record
+        WithdrawalMark.set(in: &body)
         RecordEncoder.decide(revision: Revision(1), salts: log.salts, at: 0, in: &body)
         ControlPayload.upgrade(applyRules: LogRules.newest.rawValue).append(to: &body)
         let index = log.propose(.upgrade, records: 1, body: body, &turn)
         rulesEntry = index
-        if let last = ending.last {
-            var after: Directory = log.ledger.directory
-            for id in ending { _ = after.apply(.revokeToken(id), at: turn.wall) }
-            log.openCommand = (index, .revokeToken(last), after)
-        }
+        // Further commands wait, so that they are judged by the new rules.
+        var after: Directory = log.ledger.directory
+        for id in ending { _ = after.apply(.revokeToken(id), at: turn.wall) }
+        log.openCommand = (index, .look(at: []), after)
         compactions.wait(for: index)
         stage = .proposed(index, answer: nil)
         return nil
