@@ -81,8 +81,8 @@ class TestPrecedence:
         assert user.holders("drill-3") == [user.prod, user.copy]
 
     def test_the_advice_of_doctor_names_the_cluster_that_it_looked_at(self, user):
-        done = user.run("doctor", "--json", *user.copy_flags, code=1, DAYBOOK_AS="prod")
-        assert user.copy.url in " ".join(finding["command"] for finding in done.json["findings"])
+        done = user.run("doctor", "--json", *user.copy_flags, DAYBOOK_AS="prod")
+        assert user.copy.url in " ".join(done.json["warnings"])
         assert "--as" not in done.stdout
 
 
