@@ -118,9 +118,12 @@ struct StateSalvage {
             if mayLackQuotes { needsTable = true }
         default: break
         }
-        let fits = ledger.salvage(
-            DirectoryCommand(request: command.request, author: command.author, change: change),
-            at: header)
+        var salvaged = DirectoryCommand(
+            request: command.request, author: command.author, change: change)
+        (salvaged.endsLostAccess, salvaged.endsTokens) = (
+            command.endsLostAccess, command.endsTokens
+        )
+        let fits = ledger.salvage(salvaged, at: header)
         // Without a gap, only the redacted commands of deleted users do not fit.
         if !fits, header.recordCount > 0, loss.mayIncludeCommands { loss.skippedCommands += 1 }
     }
