@@ -232,6 +232,8 @@ def verdict(export: Export) -> Iterator[str]:
     if period.after is not None:
         yield f"the event after them: {time_text(period.after)}"
     yield f"covers: {period}"
+    if period.is_misdated:
+        yield "a wrong clock has misdated events at its edge, so it covers less time"
     if period.ends_with_checkpoint:
         yield "the checkpoint ends here: later events are not covered"
     yield from (f"left out ({label}): {count}" for label in LABELS if (count := tally.proven_left_out[label]))

@@ -11,6 +11,10 @@ from verify_proof import ProofError
 from verify_removals import Removals
 
 HOUR = 3_600_000_000
+# No export waits this long for its events, so a later one is dated in the future.
+LONGEST_EXPORT = HOUR // 6
+# The ends of a period where they are unknown.
+UNKNOWN_START, UNKNOWN_END = -(2**63), 2**63 - 1
 STRING = r'"[^"\\]*(?:\\.[^"\\]*)*"'
 MANIFEST = re.compile(
     rf'\{{"made_at":({STRING}),"made_by":({STRING}),"version":({STRING}),'
@@ -100,7 +104,7 @@ class Manifest:
             if not found:
                 raise ValueError("other members")
             made_at, _, _ = map(_string, found.groups()[:3])
-            as_time(made_at)
+            self.made_at = as_time(made_at)
             pairs = [_string(literal) for literal in re.findall(STRING, found[4])]
             request: dict[str, str] = {}
             for name, value in zip(pairs[::2], pairs[1::2], strict=True):
@@ -109,6 +113,7 @@ class Manifest:
                     raise ValueError("a repeated parameter, which no gateway accepts")
                 request[name] = value
             self.first, self.end = _sequence(request.get("from")), _sequence(request.get("until"))
+            self.misdated = [_interval(part) for part in request.get("misdated", "").split(" ") if part]
         except ValueError:
             raise ProofError("manifest.json is damaged") from None
         self.since, self.until = (_moments(request.get(f"recorded_{end}")) for end in ("since", "until"))
@@ -133,6 +138,16 @@ def _sequence(text: str | None) -> int | None:
     if not re.fullmatch(r"[0-9]+", text) or (sequence := int(text.lstrip("0")[:21] or "0")) >= 2**64:
         raise ValueError("no sequence")
     return sequence
+
+
+def _interval(text: str) -> tuple[int, int]:
+    """`FROM/UNTIL`, with `..` for an unknown end."""
+    first, last = filter(None, text.split("/"))
+    start = UNKNOWN_START if first == ".." else exact_time(first)
+    end = UNKNOWN_END if last == ".." else exact_time(last)
+    if start is None or end is None or start > end:
+        raise ValueError("no period")
+    return start, end
 
 
 def midnight(date: str) -> int | None:
@@ -165,6 +180,20 @@ def _precedes_period(run: range, last: int, manifest: Manifest) -> bool:
     return run.stop - run.start == 1 and manifest.end == run.stop
 
 
+def _misdated(tally: Tally, manifest: Manifest) -> list[tuple[int, int]]:
+    """The manifest's periods. An older gateway names none, but its last line may lie in the future."""
+    if manifest.misdated or tally.times[1] - manifest.made_at <= LONGEST_EXPORT:
+        return manifest.misdated
+    known = [time for time in (tally.times[0], *tally.inside_times[1:]) if time <= manifest.made_at]
+    return [(max(known, default=UNKNOWN_START), UNKNOWN_END)]
+
+
+def _arrival(time: int, misdated: list[tuple[int, int]]) -> tuple[int, int]:
+    """The earliest and the latest moment at which an event with this time may have arrived."""
+    ends = [end for period in misdated if period[0] <= time <= period[1] for end in period]
+    return min(ends, default=time), max(ends, default=time)
+
+
 class Period:
     """Where an export begins and ends, and whether these are the ends that its request names."""
 
@@ -179,14 +208,22 @@ class Period:
         self.before = latest if ends_before else tally.leading_time
         self.after = latest if has_after else None
         # Every event recorded between these is among `sequences`. `lower` is None if they begin with the log.
-        self.lower = (earliest if self.before is None else self.before) if self.sequences.start else None
-        self.upper = latest
+        first = (earliest if self.before is None else self.before) if self.sequences.start else None
+        misdated = _misdated(tally, manifest)
+        self.lower = None if first is None else _arrival(first, misdated)[1]
+        self.upper = _arrival(latest, misdated)[0]
+        self.is_misdated = (self.lower, self.upper) != (first, latest)
         self.ends_with_checkpoint = self.sequences.stop == tree_size
-        self.is_beginning_proven = self.before is not None or run.start == (manifest.first or 0)
+        reaches_start = manifest.since is None or self.lower is None or self.lower <= manifest.since[1]
+        reaches_end = manifest.until is None or self.upper >= manifest.until[0]
+        has_before = self.before is not None
+        self.is_beginning_proven = (has_before and reaches_start) or run.start == (manifest.first or 0)
         # An older checkpoint must not pass for the end of a longer period.
         names_end = manifest.end is not None or manifest.until is not None
         self.is_end_proven = (
-            has_after or run.stop == manifest.end or (self.ends_with_checkpoint and not names_end)
+            (has_after and reaches_end)
+            or run.stop == manifest.end
+            or (self.ends_with_checkpoint and not names_end)
         )
         if not self._fits(manifest, run, tally.inside_times):
             raise ProofError("the period in manifest.json is not that of its events")
@@ -212,7 +249,7 @@ class Period:
     def __str__(self) -> str:
         first, last = self.sequences.start, self.sequences.stop - 1
         sequences = f"sequence {first}" if first == last else f"sequences {first} to {last}"
-        if self.lower == self.upper:
+        if (UNKNOWN_START if self.lower is None else self.lower) >= self.upper:
             return sequences if self.sequences else "nothing"
         start = "since the log began" if self.lower is None else f"after {time_text(self.lower)}"
         times = f"what was recorded {start} and before {time_text(self.upper)}"

@@ -50,12 +50,47 @@ import Testing
     @Test(arguments: [50, -400_000])
     func `a clock that was behind misdates only the time until its correction`(clock: Int) {
         var log = Log()
-        log.add(hours: 0...100)
+        log.add(hours: -200...100)
         log.read(clock, at: 100)
         #expect(log.history.errors.map(\.cause) == [clock < 0 ? .beforeLog : .behind])
         #expect(doubtful(log, among: [60, 200]) == [60, 200])
         log.read(nil, at: 110)
         #expect(doubtful(log, among: [60, 100, 101, 110, 111]) == [101, 110])
+        #expect(log.history.errors.map(\.firstDoubtfulSequence) == [Sequence(301)])
+    }
+
+    @Test func `idle nights do not hide the jump of a clock that was two hours ahead`() {
+        var log = Log()
+        log.add(hours: Array(-200...10) + Array(13...20))
+        for day in 1...3 { log.add(hours: (24 * day + 4)...(24 * day + 20)) }
+        log.read(90, at: 92)
+        #expect(doubtful(log, among: [10, 11, 40]) == [11, 40])
+    }
+
+    @Test func `a brief step puts only hours in doubt`() {
+        var log = Log()
+        log.add(hours: Array(0...100) + [160])
+        log.history.noteClock(instant(160).advanced(byMicroseconds: -61_000_000))
+        #expect(doubtful(log, among: [99, 150, 157, 159]) == [159])
+    }
+
+    @Test func `an idle time that is shorter than the step is no jump`() {
+        var log = Log()
+        log.add(hours: Array(0...1_000) + Array(1_400...1_800))
+        log.read(1_080, at: 1_800)
+        #expect(log.history.errors.map(\.cause) == [.behind])
+    }
+
+    @Test(arguments: [2, 8_760]) func `a log that is days old may have begun ahead`(ahead: Int) {
+        var log = Log()
+        log.add(hours: ahead...(ahead + 72))
+        log.read(72, at: ahead + 72)
+        #expect(doubtful(log, among: [-200, 0, 48]) == [0, 48])
+        // The server is down for the last hour before the clock catches up.
+        log.read(ahead + 71, at: ahead + 72)
+        log.read(nil, at: ahead + 73)
+        #expect(doubtful(log, among: [-200, 0, 48]) == [0, 48])
+        #expect(log.history.errors.map(\.firstDoubtfulSequence) == [.zero])
     }
 
     @Test func `a new log may have begun ahead`() {
@@ -68,6 +103,7 @@ import Testing
 
     @Test func `the oldest errors merge, and the list survives its encoding`() throws {
         var log = Log()
+        log.add(hours: -200..<0)
         for round in 0...ClockError.limit {
             log.add(hours: (100 * round)...(100 * round + 90))
             log.read(100 * round + 60, at: 100 * round + 90)

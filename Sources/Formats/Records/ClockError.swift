@@ -16,9 +16,9 @@ package struct ClockError: Equatable, Sendable {
         case ahead = 0
         /// It had not, so the clock is now behind.
         case behind = 1
-        /// The clock shows a time before the log began. It is behind, or the log began ahead.
+        /// The clock shows a time before the log began, or soon after. It is behind, or the log began ahead.
         case beforeLog = 2
-        /// The same for a log that is less than a day old.
+        /// It shows a time before a log that is less than a day old.
         case beforeNewLog = 3
     }
 
@@ -34,9 +34,9 @@ package struct ClockError: Equatable, Sendable {
     package let cause: Cause
     /// Everything that is dated before this time had arrived by then, and nothing else had.
     package var from: Timestamp
-    /// The first event that may be misdated.
+    /// The first event that may be misdated, unless the log began ahead.
     package var firstSequence: Sequence
-    /// Where the log's time had jumped; `from` if it had not.
+    /// Where the log's time had jumped; if it had not, no later than the clock after its step.
     package let jumpedTo: Timestamp
     /// Where the log's time stopped.
     package let stoppedAt: Timestamp
@@ -49,6 +49,11 @@ package struct ClockError: Equatable, Sendable {
     ) {
         (self.cause, self.from, self.firstSequence) = (cause, from, firstSequence)
         (self.jumpedTo, self.stoppedAt) = (jumpedTo, stoppedAt)
+    }
+
+    /// The first event that may be misdated.
+    package var firstDoubtfulSequence: Sequence {
+        cause == .beforeLog && from < stoppedAt ? .zero : firstSequence
     }
 
     /// Whether it is unknown which events had arrived before `time`.
@@ -111,7 +116,11 @@ extension [ClockError] {
         let hasJumped: Bool =
             reading.map { $0.logTime.isFarAhead(of: $0.clock) }
             ?? header.timestamp.isFarAhead(of: error.stoppedAt)
-        if hasJumped, error.cause == .behind || error.cause == .beforeLog {
+        // A clock that went most of the way by itself seems to jump if the server was down for the rest.
+        let clock: Timestamp = reading?.clock ?? error.jumpedTo
+        let wasBrief: Bool =
+            error.jumpedTo.microseconds(until: clock) < clock.microseconds(until: error.stoppedAt)
+        if hasJumped, error.cause == .behind || error.cause == .beforeLog && wasBrief {
             // The clock was the one that was wrong, so what the log had before is dated right.
             error.from = error.stoppedAt.advanced(byMicroseconds: 1)
         }

@@ -2,7 +2,7 @@ import Records
 import SegmentLog
 
 extension Maintainer {
-    /// Continues the history through one more segment. A damaged one counts as a gap.
+    /// Continues the history through one more segment.
     func readClocks(_ known: ClockHistory, tail: [SegmentDescriptor]) -> CompactionTaskReport {
         let all: [SegmentDescriptor] = segments(with: tail)
         var history: ClockHistory = known
@@ -24,7 +24,9 @@ extension Maintainer {
                 }
                 return true
             }
-        } catch {}
+        } catch {
+            return .readClocks(nil, isComplete: false)
+        }
         let isLast: Bool = offset == all.count - 1
         if !isLast, history.lastIndex < all[offset].lastIndex { history.add(all[offset].seal) }
         return .readClocks(history, isComplete: isLast)

@@ -72,7 +72,8 @@ package enum CompactionTaskReport: Equatable, Sendable {
     /// Something that the estimate depends on is damaged.
     case unplanned(ReadFailure)
     case searched(EventSearch.Purpose, from: Sequence, EventSearch.Result)
-    case readClocks(ClockHistory, isComplete: Bool)
+    /// nil if the segment cannot be read.
+    case readClocks(ClockHistory?, isComplete: Bool)
     case countedCovered(CoverageCount.Result)
     /// In log order; nil if the segment, which begins at `firstIndex`, cannot be read.
     case listedRuns(around: LogIndex, firstIndex: LogIndex, [RunEntry]?)

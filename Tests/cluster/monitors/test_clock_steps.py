@@ -329,6 +329,33 @@ def test_what_has_expired_stays_expired(start_cluster, receiver, behind):
     assert [site.admits(credential) for credential in (*credentials, lasting)] == [False, False, True]
 
 
+def test_a_token_from_a_standstill_stays_expired_through_a_second_step(start_cluster):
+    cluster = start_cluster(serve=True, fake_clock=True)
+
+    def restart_at(step):
+        cluster.stop_all()
+        cluster.clock.move(step)
+        cluster.start_all()
+
+    def token(life):
+        flags = ("--application", "planox2", "--permission", "events/replay", "--expires", life)
+        path = cluster.directory / uuid.uuid4().hex
+        cluster.run("token", "create", *flags, "--out", path)
+        return path.read_text().strip()
+
+    def statuses(*tokens):
+        return [cluster.ask("GET", "/v1/events?newest=1", token=text).status for text in tokens]
+
+    restart_at(-YEAR)
+    short, lasting = token("1h"), token("60d")
+    restart_at(2 * HOUR)
+    token("1h")
+    assert statuses(short, lasting) == [401, 200]
+    for _ in range(2):
+        restart_at(-DAY)
+        assert statuses(short, lasting, token("1h")) == [401, 200, 200]
+
+
 @pytest.mark.long_only
 def test_a_released_store_that_is_a_year_ahead_says_so_until_the_upgrade_is_finished(start_cluster, receiver):
     old = program(BY_VERSION["0.6.0"])

@@ -2,14 +2,17 @@
 
 import json
 import re
+import uuid
 from datetime import UTC, datetime
 from urllib.parse import quote
 
 import pytest
-from support.cluster import FULL_TOKEN
+from support.cluster import FULL_TOKEN, SMALL_SEGMENTS
 from support.fake_clock import DAY, HOUR
 from support.harness import until
 from support.releases import BY_VERSION, program
+from support.tar_exports import both_verdicts
+from support.wire import event
 
 YEAR = 365 * DAY
 TIMEOUT = 60
@@ -24,7 +27,7 @@ class Story:
             serve=True,
             fake_clock=True,
             token_flags=FULL_TOKEN,
-            flags=("--checkpoint-every-s", "1"),
+            flags=("--checkpoint-every-s", "1", *SMALL_SEGMENTS),
             binaries={1: binary, "cli": binary} if binary else {},
         )
         self.error = 0
@@ -42,6 +45,12 @@ class Story:
         moment = self.now()
         self.server.clock.move(HOUR)
         return moment
+
+    def seal(self):
+        """Fills more segments than a server keeps in memory."""
+        for _ in range(8):
+            rows = [event(f"filler-{uuid.uuid4().hex}", notes=[{"text": "x" * 4000}]) for _ in range(40)]
+            self.server.append(rows, self.server.token)
 
     def set_error(self, error):
         self.server.stop()
@@ -97,6 +106,10 @@ class Story:
         volume = self.server.ask("GET", f"/v1/volume?buckets=1&recorded_since={quote(time)}")
         return refused | {volume.status == 400}
 
+    def refusal(self, moment):
+        answer = self.server.ask("GET", f"/v1/events?newest=1&recorded_since={quote(text(moment))}")
+        return answer.body.decode() if answer.status == 400 else None
+
     def until_refused(self, moment):
         target = f"/v1/events?recorded_since={quote(text(moment))}"
         until(lambda: b"from sequence" in self.server.ask("GET", target).body, TIMEOUT, "the error is known")
@@ -107,7 +120,9 @@ class Story:
 
     def verify(self, *flags, code=0):
         key = self.server.ask("GET", "/tlog/vkey").body.decode().strip()
-        return self.server.offline("verify", self.tar, "--key", key, "--strict", *flags, code=code).stdout
+        own, second = both_verdicts(self.tar, key, "--strict", *flags, code=code)
+        assert own.stdout == second.stdout
+        return own.stdout
 
     def check(self, early, doubtful):
         self.until_refused(doubtful[0])
@@ -162,6 +177,64 @@ def test_a_clock_that_was_behind(start_cluster):
     early, during, after = story.go_wrong(-30 * DAY)
     story.check(early, [during])
     assert story.selections(after) == {False}
+
+
+def test_a_store_that_was_founded_ahead(start_cluster):
+    story = Story(start_cluster)
+    story.error = YEAR
+    moments = []
+    for day in range(3):
+        moments.append(story.post(f"day-{day}"))
+        story.server.clock.move(DAY)
+    story.set_error(0)
+    story.until_refused(moments[0])
+    for moment in moments:
+        assert "from sequence 0" in story.refusal(moment)
+        assert REFUSAL in story.export("--recorded-until", text(moment), code=1).stderr
+
+
+def test_idle_nights_do_not_hide_where_the_clock_went_ahead(start_cluster):
+    story = Story(start_cluster)
+    story.server.clock.move(DAY)
+    story.post("before")
+    story.set_error(2 * HOUR)
+    moments = []
+    for day in range(3):
+        moments.append(story.post(f"day-{day}"))
+        story.server.clock.move(DAY)
+    assert story.server.post("last").status == 200
+    story.set_error(0)
+    story.until_refused(moments[-1])
+    assert all(map(story.refusal, moments))
+
+
+@pytest.mark.parametrize("behind", [90, 30 * DAY])
+def test_the_span_of_a_sealed_segment_is_no_jump(start_cluster, behind):
+    story = Story(start_cluster)
+    moments = []
+    for number in range(8):
+        moments.append(story.post(f"old-{number}"))
+        story.server.clock.move(10 * DAY)
+    story.seal()
+    story.set_error(-behind)
+    story.until_refused(story.now() + DAY)
+    story.server.clock.move(HOUR)
+    story.set_error(0)
+    later = story.post("later")
+    until(lambda: not story.refusal(later), TIMEOUT, "the error has ended")
+    assert not any(map(story.refusal, moments))
+
+
+def test_a_jump_within_a_sealed_segment_is_found(start_cluster):
+    story = Story(start_cluster)
+    early = story.post("early")
+    story.post("before")
+    story.set_error(YEAR)
+    during = story.post("during")
+    story.seal()
+    story.set_error(0)
+    story.until_refused(during)
+    assert story.refusal(early) is None
 
 
 @pytest.mark.parametrize("has_caught_up", [False, True])

@@ -87,7 +87,10 @@ extension Directory {
     mutating func setClock(_ clock: Timestamp?, movesSessions: Bool, at logTime: Timestamp) {
         let previous = clockReading
         clockReading = clock.map { ClockReading($0, at: logTime, after: previous) }
-        if movesSessions { moveSessions(after: previous, at: logTime) }
+        if movesSessions {
+            moveSessions(after: previous, at: logTime)
+            keepTokensExpired(after: previous, at: logTime)
+        }
         guard let previous else { return }
         if let clockReading {
             self.clockReading?.moved = previous.moved

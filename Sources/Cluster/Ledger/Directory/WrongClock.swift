@@ -19,10 +19,20 @@ extension Directory {
     }
 
     /// Whether the log's time has passed the token's end, whatever the clock shows now. A token that was
-    /// made while the log's time stood still beyond its end goes by the clock alone.
+    /// made while the log's time stood still beyond its end goes by the clock's last reading.
     package func hasLapsed(_ token: TokenRow) -> Bool {
         guard let reading = clockReading, let end = token.expiresAt else { return false }
-        return token.createdAt < end && end <= reading.logTime
+        return end <= (token.createdAt < end ? reading.logTime : reading.clock)
+    }
+
+    /// Keeps the tokens that go by the clock expired when it is set back, by moving their ends with it.
+    mutating func keepTokensExpired(after previous: ClockReading?, at logTime: Timestamp) {
+        guard let reading = clockReading, reading.since != previous?.since else { return }
+        let reached: Timestamp = previous?.clock ?? logTime
+        tokenTable.updateAll { row in
+            guard let end = row.expiresAt, end <= row.createdAt, end <= reached else { return }
+            row.expiresAt = min(end, reading.clock)
+        }
     }
 
     /// The first end of a token or session after `time`.

@@ -10,15 +10,25 @@ import SegmentLog
 //    its readings of the clock show.
 // 2. From then on an error is recorded before the first reading, and its end after the last. A leader
 //    that finds one of them missing adds it.
+// 3. If the clock's jump may lie in a segment whose entries are not in memory, the log is first read
+//    from that segment on, as in step 1.
 
-/// The progress of step 1.
+/// The progress of step 1 or 3.
 struct ClockSurvey {
     /// A log up to this size is read again by each leader, rather than marked as free of errors.
     static let rereadBytes: Int = 16 * 1_024 * 1_024
+    static let retryNanoseconds: UInt64 = 10_000_000_000
 
     var history: ClockHistory = .init()
     var isWaiting: Bool = false
     var isComplete: Bool = false
+    var retryAt: Instant = .zero
+
+    /// `read` is nil if the segment could not be read.
+    mutating func receive(_ read: ClockHistory?, isComplete: Bool, now: Instant) {
+        self = ClockSurvey(history: read ?? history, isComplete: isComplete)
+        if read == nil { retryAt = now.advanced(byNanoseconds: Self.retryNanoseconds) }
+    }
 }
 
 extension ReplicatedLog {
@@ -48,7 +58,7 @@ extension ReplicatedLog {
             if !found.isEmpty || catalogue.byteCount > ClockSurvey.rereadBytes {
                 propose(errors: found, &turn)
             }
-        } else if !clockSurvey.isWaiting {
+        } else if !clockSurvey.isWaiting, turn.now >= clockSurvey.retryAt {
             clockSurvey.isWaiting = true
             let tail: [SegmentDescriptor] = tailSegments(through: lastReadableIndex)
             turn.maintenance.append(.compaction(.readClocks(clockSurvey.history, tail: tail)))
@@ -60,9 +70,23 @@ extension ReplicatedLog {
         guard let errors = proposedErrors, errors.ongoing == nil, let last = catalogue.lastHeader,
             clock.microseconds(until: last.timestamp) > ClockError.leastMicroseconds
         else { return }
-        var history: ClockHistory = heldHistory(errors)
+        let unheld: [EntryHeader] = catalogue.archive.segments.map(\.seal).filter {
+            $0.index < catalogue.firstHeldIndex
+        }
+        var history: ClockHistory = outline(errors, seals: unheld)
+        var index: LogIndex = catalogue.firstHeldIndex
+        while index <= catalogue.lastIndex {
+            if let header = catalogue.header(at: index) { history.add(header) }
+            index = index.next
+        }
         history.noteClock(clock)
-        propose(errors: history.errors, &turn)
+        guard let error = history.errors.ongoing else { return }
+        guard error.cause == .ahead, unheld.contains(where: { $0.timestamp >= error.jumpedTo })
+        else { return propose(errors: history.errors, &turn) }
+        guard !clockSurvey.isWaiting else { return }
+        let earlier: [EntryHeader] = unheld.filter { $0.timestamp < error.jumpedTo }
+        clockSurvey = ClockSurvey(history: outline(errors, seals: earlier))
+        proposedErrors = nil
     }
 
     mutating func endClockError(after reading: ClockReading?, _ turn: inout Turn) {
@@ -72,19 +96,12 @@ extension ReplicatedLog {
         propose(errors: errors, &turn)
     }
 
-    /// The history from what is in memory: the newest entries, and the ends of older segments.
-    private func heldHistory(_ errors: [ClockError]) -> ClockHistory {
-        var index: LogIndex = catalogue.firstHeldIndex
+    /// The history in which each of these segments counts as one gap.
+    private func outline(_ errors: [ClockError], seals: [EntryHeader]) -> ClockHistory {
         let founding: Timestamp? =
-            index > LogIndex(1) ? ledger.genesis?.administrator.createdAt : nil
+            catalogue.firstHeldIndex > LogIndex(1) ? ledger.genesis?.administrator.createdAt : nil
         var history = ClockHistory(errors: errors, beganAt: founding)
-        for segment in catalogue.archive.segments where segment.lastIndex < index {
-            history.add(segment.seal)
-        }
-        while index <= catalogue.lastIndex {
-            if let header = catalogue.header(at: index) { history.add(header) }
-            index = index.next
-        }
+        for seal in seals { history.add(seal) }
         return history
     }
 

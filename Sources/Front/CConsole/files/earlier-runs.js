@@ -19,8 +19,13 @@ const RUNS = 30;
 export async function readEarlierRuns(row, signal) {
   const fields = ["script_name", "file_name", "application", "host_name"];
   const filters = [...fields.filter((name) => row[name]).map((name) => `${name}:${row[name]}`), `until:${row.start_time_utc}`];
+  const newest = (/** @type {string[]} */ more) => search({ filters: [...filters, ...more], "page.size": RUNS - 1, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, view: "list" }, signal);
   const { results } = await (session.asksOneNode ? readOneNode({ text: "", filters }, new Set(), signal, row.sequence)
-    : search({ filters: [...filters, `recorded_until:${row.recorded_at}`], "page.size": RUNS - 1, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, view: "list" }, signal));
+    : newest([`recorded_until:${row.recorded_at}`]).catch((error) => {
+      // A wrong clock may have misdated the row. Then the start alone says what is earlier.
+      if (error.fault?.attr !== "recorded_until") throw error;
+      return newest([]);
+    }));
   // No filter asks for an empty value.
   return results.filter((/** @type {Row} */ run) => run.unique_id !== row.unique_id && fields.every((name) => (run[name] ?? "") === (row[name] ?? "")))
     .slice(0, RUNS - 1).reverse().sort((/** @type {Row} */ one, /** @type {Row} */ other) => Date.parse(one.start_time_utc) - Date.parse(other.start_time_utc));

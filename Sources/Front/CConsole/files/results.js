@@ -88,7 +88,12 @@ export class Results {
     if (!isTrimmed) return;
     this.#offerMore("Show more", () => {
       const last = /** @type {HTMLElement} */ (this.body.lastElementChild).dataset.recorded;
-      return this.#load({ ...adding(this.#query, `recorded_until:${last}`), time: this.#query.time }, FIRST_PAGE);
+      return this.#load({ ...adding(this.#query, `recorded_until:${last}`), time: this.#query.time }, FIRST_PAGE).catch((error) => {
+        // A wrong clock may have misdated the last row. Then all rows are replaced.
+        if (error.fault?.attr !== "recorded_until") throw error;
+        this.body.inert = true;
+        return this.#load(this.#query, this.body.children.length + FIRST_PAGE).finally(() => { this.body.inert = false; });
+      });
     });
   }
 

@@ -121,14 +121,15 @@ struct RecordingTimes: Sendable {
         let detail: String
         if error.from == .absent {
             detail =
-                "a wrong clock has misdated events, and which ones is known only after `daybook "
-                + "upgrade finish`. Select by sequence or by start time"
+                "a wrong clock has misdated events, and they are not listed yet. That needs `daybook "
+                + "upgrade finish`, and then a read of the log. Select by sequence or by start time"
         } else {
             let end: String = error.end.map { " until \(RFC3339.text($0.time))" } ?? ""
             let last: String = error.end.map { " and before \($0.sequence)" } ?? ""
             detail =
                 "a wrong clock may have misdated the events that were recorded after "
-                + "\(RFC3339.text(error.from))\(end), from sequence \(error.firstSequence)\(last). "
+                + "\(RFC3339.text(error.from))\(end), from sequence "
+                + "\(error.firstDoubtfulSequence)\(last). "
                 + "Choose a time outside that period, or select by sequence or by start time"
         }
         return .judging([ParameterFault(parameter, .notAllowed, detail)])
