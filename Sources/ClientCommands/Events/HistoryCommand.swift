@@ -104,12 +104,15 @@ package enum HistoryCommand {
         for line in rows.split(separator: 0x0A) {
             let answer = try JSONAnswer(Array(line))
             let root = answer.document.root
+            let isOlder =
+                answer.isTrue("alerts_suppressed", root) && answer.text("current", root) == "false"
+            let notes = (isOlder ? "(not current) " : "") + answer.text("notes", root)
             table.append([
                 answer.text("revision", root), answer.text("sequence", root),
                 EventTimes.local("recorded_at", root, answer), EventTimes.started(root, answer),
                 EventTimes.lasted(root, answer), answer.text("outcome", root),
                 answer.text("written_by", root),
-                answer.text("written_by_name", root), removal(answer) ?? answer.text("notes", root),
+                answer.text("written_by_name", root), removal(answer) ?? notes,
             ])
         }
         return table

@@ -115,7 +115,7 @@ package struct Replica {
             case .measured(let run, let files):
                 administration.measurement?.measured(files, for: run, &turn)
             case .readClocks(let history, let isComplete):
-                log.clockSurvey.receive(history, isComplete: isComplete, now: turn.now)
+                log.clockSurvey = ClockSurvey(history: history, isComplete: isComplete)
             case .searched(.oldest, _, _): oldestEvent.receive(report, now: turn.now)
             case .searched, .listedRuns: administration.compactions.scheduled.receive(report, log)
             default:

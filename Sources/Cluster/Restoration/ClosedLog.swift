@@ -26,6 +26,10 @@ package struct ClosedLog {
     package var segments: [SegmentFile] { source.files }
     /// Whether the log's rules let a restore compress its segments.
     var compressesSegments: Bool { ledger.rules.version >= .v4 }
+    /// When the log ends by the clock, which a wrong clock may have left far behind the log's own time.
+    var endedAt: Timestamp? {
+        manifest.segments.last.map { ledger.directory.clock(at: $0.seal.timestamp) }
+    }
     /// The digest of the state behind the last segment.
     var stateDigest: Digest { manifest.segments.last?.stateTable ?? .zero }
 

@@ -108,7 +108,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
         }
         return Restored(
             manifest: manifest, parent: origin, losses: losses,
-            lastRecordedAt: parent.segments.last?.seal.timestamp, lastKeptAt: lastKeptAt,
+            lastRecordedAt: log.endedAt, lastKeptAt: lastKeptAt.map { min($0, log.endedAt ?? $0) },
             tornWrite: log.source.tornWrite, isStateSalvaged: log.isStateSalvaged)
     }
 

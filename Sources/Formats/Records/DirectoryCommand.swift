@@ -146,8 +146,8 @@ package struct DirectoryCommand: Equatable, Sendable {
     /// The administrator's token that it came with.
     package let author: TokenID
     package let change: Change
-    /// Whether the change also ends the sessions and mapped roles that it leaves without a basis, and
-    /// under `LogRules.v9` the administrators' tokens. The leader sets it, from `LogRules.v6` on.
+    /// Whether the change also ends the sessions and mapped roles that it leaves without a basis. The
+    /// leader sets it, from `LogRules.v6` on.
     package var endsLostAccess: Bool = false
     /// Whether it also revokes the administrators' tokens that it leaves without a basis. The leader
     /// sets it, from `LogRules.v9` on.

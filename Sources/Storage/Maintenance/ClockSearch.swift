@@ -2,7 +2,8 @@ import Records
 import SegmentLog
 
 extension Maintainer {
-    /// Continues the history through one more segment.
+    /// Continues the history through one more segment. The unreadable part of one counts as a gap:
+    /// waiting for a repair that may never come would keep all later errors off the list.
     func readClocks(_ known: ClockHistory, tail: [SegmentDescriptor]) -> CompactionTaskReport {
         let all: [SegmentDescriptor] = segments(with: tail)
         var history: ClockHistory = known
@@ -24,9 +25,7 @@ extension Maintainer {
                 }
                 return true
             }
-        } catch {
-            return .readClocks(nil, isComplete: false)
-        }
+        } catch {}
         let isLast: Bool = offset == all.count - 1
         if !isLast, history.lastIndex < all[offset].lastIndex { history.add(all[offset].seal) }
         return .readClocks(history, isComplete: isLast)

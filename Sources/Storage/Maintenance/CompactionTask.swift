@@ -72,8 +72,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     /// Something that the estimate depends on is damaged.
     case unplanned(ReadFailure)
     case searched(EventSearch.Purpose, from: Sequence, EventSearch.Result)
-    /// nil if the segment cannot be read.
-    case readClocks(ClockHistory?, isComplete: Bool)
+    case readClocks(ClockHistory, isComplete: Bool)
     case countedCovered(CoverageCount.Result)
     /// In log order; nil if the segment, which begins at `firstIndex`, cannot be read.
     case listedRuns(around: LogIndex, firstIndex: LogIndex, [RunEntry]?)

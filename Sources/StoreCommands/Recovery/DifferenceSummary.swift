@@ -83,10 +83,14 @@ package struct DifferenceSummary {
                 ? nil
                 : "\(Counted.text(found.recordErasureCount, "erasure")) of Daybook's own records. "
                     + "Repeat your `daybook erase --search`",
-            found.erasedSinceCount == 0
-                ? nil
-                : "\(Counted.text(found.erasedSinceCount, "event")) that the present store has erased. If that "
-                    + "was a mistake, restore the old store like a backup",
+            list(
+                found.erasedSince,
+                "\(Counted.text(found.erasedSince.count, "event")) that the present store has erased"
+            )
+            .map {
+                $0
+                    + ". If that was a mistake, restore the old store like a backup, with --without-erasures"
+            },
             list(
                 found.missing.revisions == 0 ? [] : found.endedCases.map(name),
                 "the times of recording, so these holds may miss recovered events"),

@@ -32,7 +32,11 @@ struct LaterSources {
         let given = try arguments.all("old-store").map { try StoreDirectory($0) }
         named = given.flatMap { [$0] + OldStores.list(in: $0.path) }
         let stores = (replaced + named).map { [$0.path] } + backup.otherSeries
-        guard !stores.isEmpty, let source = OldStores.read(backup.directory) else { return }
+        guard !stores.isEmpty else { return }
+        guard let source = OldStores.read(backup.directory) else {
+            damaged = stores.map { $0[0] }
+            return
+        }
         var logs: [StoredLog<DirectoryDisk>] = []
         // If a series' last backup is damaged, the one before may know more.
         for paths in stores {
@@ -54,7 +58,7 @@ struct LaterSources {
                 damaged.append(path)
             }
         }
-        end = logs.compactMap(\.lastRecordedAt).max()
+        end = logs.compactMap(\.endedAt).max()
         removals = try LaterRemovals(after: source, in: logs, declinesErasures: declines)
     }
 }

@@ -145,7 +145,7 @@ struct RecoveryPlan {
         }
         let lists = [
             (
-                "Recovered revisions have you as their writer, so `search --written-by` misses them. Their first writers",
+                "Recovered revisions have you as their writer, so `search --written-by` misses them, and clients cannot read or revise their recovered events. Their first writers",
                 writers
             ),
             (

@@ -40,7 +40,7 @@ struct RestoreChecklist {
     }
 
     var text: String {
-        (repeated.isEmpty ? "" : "\nRepeated, because it happened after the backup:\n")
+        (repeated.isEmpty ? "" : "\nRepeated from other stores and backups:\n")
             + repeated.map { Self.wrapped($0, after: "  [x]") }.joined() + "\nNot restored:\n"
             + items.map { Self.wrapped($0, after: "  [ ]") }.joined() + oldStores.text
     }

@@ -50,6 +50,7 @@ def test_a_post_after_the_comparison_stays_current(server):
     assert current(server) == {"known": "corrected", "new": "corrected"}
     rows = [(row["notes"][0], row.get("current", True)) for row in server.replay() if row["unique_id"] == "new"]
     assert rows == [("corrected", True), ("second", False), ("third", False)]
+    assert '(not current) ["third"]' in server.run("history", "new").stdout
 
 
 def test_a_start_that_is_repeated_after_the_comparison_gets_its_stop(server):

@@ -111,6 +111,32 @@ def test_a_store_that_turns_up_later_is_not_overruled_by_repeated_or_other_chang
     assert not logs_in(server, "ada")
 
 
+def test_a_users_new_password_does_not_overrule_a_demotion(server):
+    create_user(server, "ada", "planox2/administrator")
+    first = back_up(server)
+    api(server, "users/update", id="ada@example.com", roles=[])
+    server.stop()
+    old = (server.data() / "node").rename(server.directory / "old")
+    replace(server, first)
+    change = {"token": log_in(server, "ada", "planox2"), "password": PASSWORD, "new_password": "another-good-password"}
+    assert sensitive(server.port, "users/change_password", change).json["code"] == 200
+    replace(server, back_up(server), "--keep-tokens", "--old-store", old)
+    assert roles(server, "ada") == [] and logs_in(server, "ada", "another-good-password")
+
+
+def test_a_person_who_was_created_twice_stays_deleted(server):
+    first = back_up(server)
+    create_user(server, "dan")
+    second = back_up(server)
+    replace(server, first)
+    create_user(server, "dan")
+    third = back_up(server)
+    replace(server, second)
+    api(server, "users/delete", id="dan@example.com")
+    assert "Deleted users: dan@example.com." in replace(server, third)
+    assert not logs_in(server, "dan")
+
+
 def test_an_old_store_of_another_daybook_is_refused(server, start_cluster):
     other = start_cluster(serve=True)
     other.stop()

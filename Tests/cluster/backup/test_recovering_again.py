@@ -70,6 +70,18 @@ def test_a_child_comes_after_its_parent_whose_clock_was_ahead(server):
     assert [row["notes"] for row in server.replay()] == [["failed"], ["ok"]]
 
 
+def test_the_checklist_names_the_clocks_time_after_one_that_was_ahead(server):
+    today = post(server, "early")["recorded_at"][:4]
+    server.advance(4000)
+    post(server, "ahead")
+    server.stop()
+    server.clock.move(-4000 * 86_400)
+    server.start_all()
+    back_up(server)
+    years = re.findall(r"(?:access|recorded) after (\d{4})-", " ".join(replace(server)[0].split()))
+    assert len(years) == 2 and all(int(year) <= int(today) + 1 for year in years)
+
+
 def test_a_backup_of_another_history_is_named_and_recovered(server):
     first = back_up(server)
     post(server, "kept")

@@ -77,7 +77,9 @@ package struct ClockReading: Equatable, Sendable {
 
 extension Directory {
     /// The leader's clock at the entry that is stamped `logTime`.
-    func clock(at logTime: Timestamp) -> Timestamp { clockReading?.clock(at: logTime) ?? logTime }
+    package func clock(at logTime: Timestamp) -> Timestamp {
+        clockReading?.clock(at: logTime) ?? logTime
+    }
 
     /// No change that follows a recent entry stamped `logTime` is dated earlier than this.
     package func earliestClock(from logTime: Timestamp) -> Timestamp {

@@ -17,18 +17,10 @@ import SegmentLog
 struct ClockSurvey {
     /// A log up to this size is read again by each leader, rather than marked as free of errors.
     static let rereadBytes: Int = 16 * 1_024 * 1_024
-    static let retryNanoseconds: UInt64 = 10_000_000_000
 
     var history: ClockHistory = .init()
     var isWaiting: Bool = false
     var isComplete: Bool = false
-    var retryAt: Instant = .zero
-
-    /// `read` is nil if the segment could not be read.
-    mutating func receive(_ read: ClockHistory?, isComplete: Bool, now: Instant) {
-        self = ClockSurvey(history: read ?? history, isComplete: isComplete)
-        if read == nil { retryAt = now.advanced(byNanoseconds: Self.retryNanoseconds) }
-    }
 }
 
 extension ReplicatedLog {
@@ -58,7 +50,7 @@ extension ReplicatedLog {
             if !found.isEmpty || catalogue.byteCount > ClockSurvey.rereadBytes {
                 propose(errors: found, &turn)
             }
-        } else if !clockSurvey.isWaiting, turn.now >= clockSurvey.retryAt {
+        } else if !clockSurvey.isWaiting {
             clockSurvey.isWaiting = true
             let tail: [SegmentDescriptor] = tailSegments(through: lastReadableIndex)
             turn.maintenance.append(.compaction(.readClocks(clockSurvey.history, tail: tail)))

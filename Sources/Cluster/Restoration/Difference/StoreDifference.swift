@@ -52,7 +52,7 @@ package struct StoreDifference {
     package fileprivate(set) var stops: [OutboundStop] = []
     package fileprivate(set) var recordErasureCount: Int = 0
     /// The old store's events that the present one has erased.
-    package let erasedSinceCount: Int
+    package let erasedSince: [String]
     package fileprivate(set) var withdrawals: [RepeatedChange] = []
     /// Cases whose period of recording reaches beyond the fork, and ends. Recovered events may lie after it.
     package let endedCases: [CaseHold]
@@ -78,8 +78,8 @@ package struct StoreDifference {
         endedCases = then.retention.cases.rows.map(\.hold).filter {
             $0.scope.recordedUntil ?? .absent > fork.time
         }
-        erasedSinceCount = try old.log.events(marked: Set(present.log.erasures(beyond: old.log)))
-            .count
+        erasedSince = try old.log.events(marked: Set(present.log.erasures(beyond: old.log))).values
+            .map { String(decoding: $0.uniqueID, as: UTF8.self) }.sorted()
         listChanges(of: index, in: history)
     }
 

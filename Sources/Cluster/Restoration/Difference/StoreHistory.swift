@@ -178,8 +178,12 @@ package struct StoreHistory<Source: Disk> {
                 store.restores.append((sequence, token, isKept))
             }
             guard !AdministrativeChange.isRoutine(action) else { return }
-            let words = String(decoding: action == "users/update" ? details : [], as: UTF8.self)
-                .split { !$0.isLetter && $0 != "_" }
+            // The action `users/change_password` names its member itself.
+            let text =
+                action == "users/update"
+                ? String(decoding: details, as: UTF8.self)
+                : action == "users/change_password" ? "password" : ""
+            let words = text.split { !$0.isLetter && $0 != "_" }
             changes.append(
                 AdministrativeChange(
                     store: index, moment: store.moment(of: sequence, at: time), action: action,

@@ -13,7 +13,8 @@ package struct StoredLog<Source: Disk> {
 
     package var clusterID: Identifier { log.manifest.clusterID }
     package var nextSequence: Sequence { log.manifest.nextSequence }
-    package var lastRecordedAt: Timestamp? { log.manifest.segments.last?.seal.timestamp }
+    var lastRecordedAt: Timestamp? { log.manifest.segments.last?.seal.timestamp }
+    package var endedAt: Timestamp? { log.endedAt }
     /// Whether damage may have cost a command.
     package var hasLoss: Bool {
         log.loss.lostState != nil || log.loss.mayIncludeCommands || log.source.firstFailure != nil

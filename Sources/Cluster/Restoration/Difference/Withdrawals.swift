@@ -62,7 +62,7 @@ struct Withdrawals<Source: Disk> {
         as action: String, of subject: String
     ) {
         let time = history.present.ledger.lastTimestamp
-        // The ledger would end these by itself, but nobody would be told.
+        // Each token that ends with the change gets a revocation of its own, and so is named.
         for id in now.tokens(endingWith: change, rules: .newest, at: time) {
             if let token = now.token(id) { revoke(token) }
         }
@@ -141,12 +141,9 @@ struct Withdrawals<Source: Disk> {
         let subject = "\(user.id)"
         guard let row = then.user(user.id) else {
             // After damage, a user may be absent without a deletion.
-            guard
-                old.isWhole && user.createdAt <= old.fork.time
-                    || history.changes(of: "users:\(subject)").contains(where: {
-                        $0.action == "users/delete"
-                    })
-            else { return }
+            guard old.isWhole && user.createdAt <= old.fork.time || hasDeletion(of: user) else {
+                return
+            }
             return add(
                 .deletedUser, user.email, .directory(.deleteUser(user.id)), as: "users/delete",
                 of: subject)
@@ -161,12 +158,27 @@ struct Withdrawals<Source: Disk> {
                 .narrowedUser, user.email, .directory(.updateUser(change)), as: "users/update",
                 of: subject)
         }
-        guard history.decides(index, about: ["users:\(subject)"], ["password", "sso_subject"]),
+        guard
+            history.decides(
+                index, about: ["users:\(subject)"], ["password", "sso_subject", "identity"]),
             let user = now.user(user.id), let change = user.lockingOut(unlessLike: row)
         else {
             return
         }
         add(.password, user.email, .directory(.updateUser(change)), as: "users/update", of: subject)
+    }
+
+    /// Whether a deletion of the user is on record, or a later one of a user with the same address: after
+    /// a restore, a person may have been created a second time.
+    private func hasDeletion(of user: UserRow) -> Bool {
+        let own = history.changes(of: "users:\(user.id)")
+        let created = own.first { $0.action == "users/create" }?.moment
+        let others = history.stores.compactMap { $0.ledger.directory.user(email: user.email)?.id }
+        return own.contains { $0.action == "users/delete" }
+            || others.flatMap { history.changes(of: "users:\($0)") }.contains { change in
+                change.action == "users/delete" && change.store == index && !change.isRepeated
+                    && created.map { $0 < change.moment } ?? true
+            }
     }
 
     /// A deleted application loses its roles. It stays itself, so that its events can be recovered.
