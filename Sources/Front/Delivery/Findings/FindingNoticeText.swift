@@ -32,7 +32,9 @@ struct FindingNoticeText {
 
     /// `isWhole`: with a long reason too, for programs.
     private static func title(_ item: FindingNotice.Item, isWhole: Bool = false) -> String {
-        let end = isClearedByRestart(item) ? "no longer seen" : "resolved"
+        // Refusals also stop if the program has given up.
+        let isOfRefusals = item.finding.key.kind == FindingKind.eventsRefused.rawValue
+        let end = isClearedByRestart(item) || isOfRefusals ? "no longer seen" : "resolved"
         return (item.endedAt == nil ? "Daybook: " : "Daybook, \(end): ")
             + (isWhole ? item.finding.problem : split(item.finding.problem).title)
     }

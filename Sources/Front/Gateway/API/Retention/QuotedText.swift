@@ -37,6 +37,8 @@ struct QuotedText: Sendable {
     private let condition: Condition?
     /// A record of the very same query is always erased.
     private let query: String?
+    /// The query's terms, with nil for each time.
+    private var terms: [QueryTerm?] = []
 
     init(term text: TextCondition) {
         texts = [String(decoding: text.folded, as: UTF8.self)]
@@ -64,6 +66,21 @@ struct QuotedText: Sendable {
         }
         condition = Self.condition(for: expression)
         self.query = query
+        terms = Self.termsWithoutTimes(expression)
+    }
+
+    /// The query, if `recorded` differs from it only in its times. A command adds their offsets.
+    func query(like recorded: QueryExpression) -> String? {
+        Self.termsWithoutTimes(recorded) == terms ? query : nil
+    }
+
+    private static func termsWithoutTimes(_ expression: QueryExpression) -> [QueryTerm?] {
+        expression.terms.map { term in
+            switch term {
+            case .started, .recorded: nil
+            default: term
+            }
+        }
     }
 
     /// Whether `value` has any of the texts.

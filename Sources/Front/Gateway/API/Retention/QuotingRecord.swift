@@ -116,9 +116,11 @@ struct QuotingRecord: Sendable {
     ) -> [String] {
         // Any moment will do, because times quote nothing.
         let now = Timestamp(microseconds: 1 << 51)
-        guard !text.isSought(inWhole: query),
-            let parsed = try? EventQuery(parsing: query, now: now, times: TimeReading())
-        else { return spellings(of: query) }
+        guard let parsed = try? EventQuery(parsing: query, now: now, times: TimeReading()) else {
+            return spellings(of: query)
+        }
+        if let same = text.query(like: parsed.expression) { return spellings(of: query) + [same] }
+        guard !text.isSought(inWhole: query) else { return spellings(of: query) }
         // Which of the two it meant depends on the release that recorded it.
         let translated = try? TypedQuery(query, now: now, times: TimeReading())
         let more = translated?.isTranslated == true ? translated?.query.expression.terms : nil
