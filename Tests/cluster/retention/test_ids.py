@@ -92,7 +92,7 @@ def test_a_quote_with_an_accent_stays_quoted_in_a_suggested_command(server, scra
     token = scratch / "it'\u0301s"
     token.write_text(server.admin_token, encoding="ascii")
     done = server.offline("doctor", "--json", "--to", server.url, "--token-file", token, code=None)
-    commands = [row.get("command") or "" for row in json.loads(done.stdout)["findings"]]
+    commands = [part for warning in json.loads(done.stdout)["warnings"] for part in warning.split("`")]
     command = next(command for command in commands if "--token-file" in command)
     listed = subprocess.run(["sh", "-c", f"printf '%s\\n' {command}"], capture_output=True, check=False)
     assert str(token) in listed.stdout.decode().splitlines(), f"{command}: {listed}"
