@@ -152,10 +152,14 @@ class TestPeople:
         assert [visit.ask(token, "/v1/self").status for token in (admin, sender)] == [401, 200]
         expect(dialog.get_by_label(MARKUP)).not_to_be_checked()
         visit.look(page, f"tokens-after-{action.lower()}")
-        dialog.get_by_label(MARKUP).check()
-        press(dialog, "Revoke")
+        # The deleted user's token stays for the next step.
+        if action == "Change":
+            dialog.get_by_label(MARKUP).check()
+            press(dialog, "Revoke")
+        else:
+            page.keyboard.press("Escape")
         expect(dialog).to_have_count(0)
-        assert visit.ask(sender, "/v1/self").status == 401
+        assert visit.ask(sender, "/v1/self").status == (401 if action == "Change" else 200)
 
     def test_users_and_tokens_show_their_last_use(self, visit, server, page):
         visit.add_user("new@example.com")
