@@ -1,3 +1,5 @@
+import JSON
+
 /// A whole response, ready to be sent.
 package struct Response: Sendable {
     package let status: Int
@@ -47,6 +49,8 @@ package struct Response: Sendable {
             status: 200, contentType: "application/json; charset=utf-8", body: body,
             isCompressible: true)
     }
+
+    static func json(_ object: JSONObject) -> Response { json(object.jsonBytes) }
 
     /// A native error that is not one of the contract's statuses.
     static func problem(
