@@ -91,28 +91,20 @@ extension Bool: StatusValue {
     package static func read(_ node: Int, in json: JSONAnswer) -> Bool? {
         json.document.boolean(node)
     }
-
-    package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
 }
 
 extension UInt64: StatusValue {
     package static func read(_ node: Int, in json: JSONAnswer) -> UInt64? { UInt64(json.raw(node)) }
-
-    package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
 }
 
 extension Int64: StatusValue {
     package static func read(_ node: Int, in json: JSONAnswer) -> Int64? { Int64(json.raw(node)) }
-
-    package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
 }
 
 extension String: StatusValue {
     package static func read(_ node: Int, in json: JSONAnswer) -> String? {
         json.document.string(node, from: json.bytes.span)
     }
-
-    package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
 }
 
 /// One of a fixed set of words.
@@ -130,8 +122,6 @@ extension Timestamp: StatusValue {
     package static func read(_ node: Int, in json: JSONAnswer) -> Timestamp? {
         String.read(node, in: json).flatMap(RFC3339.timestamp)
     }
-
-    package func appendJSON(to output: inout [UInt8]) { RFC3339.text(self).appendJSON(to: &output) }
 }
 
 extension Optional: StatusValue where Wrapped: StatusValue {
