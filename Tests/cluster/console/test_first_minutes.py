@@ -153,7 +153,7 @@ class TestDemo:
         today = datetime.now(UTC).date()
         tuesday = today - timedelta(days=(today.weekday() - 2) % 7 + 1)
         assert f"{tuesday} 09:00" in output and f"{tuesday + timedelta(days=1)} 09:00" not in output
-        expect(page.locator("#last-compaction")).to_contain_text(re.compile(r"outdated revisions, is complete: [\d,]{5} revisions removed.*shrank by"))
+        expect(page.locator("#last-compaction")).to_contain_text(re.compile(r"outdated revisions, is complete: [\d,]{5} revisions removed.*The removal freed [\d.]+ KiB"))
         self.compare_segments(run, page)
         assert {row[4] for row in before} == {"0"} and drawn_segments(page)[0][4] == "1"
         assert drawn_segments(page)[0][2] != before[0][2], "the first segment's size"
