@@ -124,8 +124,6 @@ def test_a_member_gets_its_lost_settings_back_and_takes_a_new_name(site):
 def test_a_removed_host_serves_nobody_and_its_number_is_not_used_again(site):
     first, _, removed = site.hosts
     removed.run("daybook member delete 3")
-    # Its own token has ended with it.
-    removed.path(f"{DATA}/admin-token").write_text(first.path(f"{DATA}/admin-token").read_text())
     site.write_names(site.desk, f"10.0.0.3 {SHARED_NAME}\n{SHARED_LINES}")
     for command in (":", "systemctl restart daybook-serve"):
         removed.run(command)

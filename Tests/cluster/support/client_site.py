@@ -30,12 +30,14 @@ def close_web_port(host: Booted) -> None:
 
 
 def status(host: Booted) -> Any:
-    return json.loads(host.run(f"daybook status --json {ADMINISTRATOR} || true"))
+    """None without a response, as while an excluded host moves its port to loopback."""
+    return json.loads(host.run(f"daybook status --json {ADMINISTRATOR} || true") or "null")
 
 
 def until_found(host: Booted, name: str) -> Any:
     def found() -> Any:
-        return next((row for row in status(host)["findings"] if row["finding"] == name), None)
+        view = status(host)
+        return view and next((row for row in view["findings"] if row["finding"] == name), None)
 
     return until(found, DEADLINE_SECONDS, f"{host.name} finds {name}", 0.5)
 
@@ -115,7 +117,8 @@ class ClientSite:
         def agree() -> bool:
             views = [status(host) for host in self.hosts]
             return all(
-                view["survives_node_loss"] and clients in (None, view.get("clients", {}).get("state")) for view in views
+                view and view["survives_node_loss"] and clients in (None, view.get("clients", {}).get("state"))
+                for view in views
             )
 
         for host in self.hosts:

@@ -125,6 +125,10 @@ final class HostStanding {
         let route: Route? = if case .route(let route) = match { route } else { nil }
         let text: String
         if let exclusion {
+            // The removal has ended the host's token, but `daybook doctor` must still explain it.
+            if exclusion == .removed, connection.peer.isLoopback, asksOwnStatus(connection, loop) {
+                return loop.clusterAnswer(true, false, [])
+            }
             if let route, HostStatus.isServed(route, despite: exclusion) { return nil }
             text = LinkText.sentence(exclusion.phrase) + " Use another host."
         } else if let route, HostStatus.recordsInHostsName(route), mayBeCopy(loop) {
@@ -146,6 +150,11 @@ final class HostStanding {
     {
         guard !loop.links.isOneProcess, now.nanoseconds(since: startedAt) >= Self.startNanoseconds
         else { return false }
+        return asksOwnStatus(connection, loop)
+    }
+
+    /// Whether the request is for the status, and has the token in this host's file.
+    private func asksOwnStatus(_ connection: ClientConnection, _ loop: GatewayServer) -> Bool {
         let bytes = connection.http.bytes
         return HostStatus.isRequested(by: connection.http.head, bytes.span, loop.core.state) {
             try? RegularFile.open(host.tokenPath)?.read(0..<1_024)
