@@ -183,7 +183,7 @@ let package = Package(
         module(
             "Restoration",
             imports: [
-                "Bytes", "Compaction", "Crypto", "RevisionTables", "Ledger", "Maintenance",
+                "Bytes", "Compaction", "Crypto", "JSON", "RevisionTables", "Ledger", "Maintenance",
                 "Records", "Replica", "SegmentInspection", "SegmentLog", "Transparency",
                 "TreeFiles",
             ]),

@@ -8,11 +8,11 @@ import Testing
 /// Tests of the requests that the user, token and application commands send.
 struct DirectoryCommandTests {
     private func body(
-        _ name: [String], _ words: [String], _ make: (Arguments) throws -> [UInt8]
+        _ name: [String], _ words: [String], _ make: (Arguments) throws -> JSONObject
     ) throws -> String {
         let command = try #require(CommandTable.commands.first { $0.words == name })
         let arguments = try Arguments(words, flags: command.flags) { _ in nil }
-        return String(decoding: try make(arguments), as: UTF8.self)
+        return try make(arguments).jsonText
     }
 
     @Test func `a token is asked for with its reach, which is own or all`() throws {

@@ -36,20 +36,21 @@ enum AccessChanges {
         return (second, text(second) == text(first))
     }
 
-    /// The same for a compatible route. `body` is a JSON object with at least one member.
+    /// The same for a compatible route.
     static func call(
-        _ resource: String, _ action: String, _ body: [UInt8], mayAsk: Bool, _ arguments: Arguments
+        _ resource: String, _ action: String, _ body: JSONObject, mayAsk: Bool,
+        _ arguments: Arguments
     ) throws -> (response: JSONAnswer, isShown: Bool) {
         try make(stopping: mayAsk && asks(arguments), arguments) { stops in
-            let sent =
-                stops ? Array(body.dropLast()) + Array(",\"stop_at_lockout\":true}".utf8) : body
+            var sent = body
+            if stops { sent.add("stop_at_lockout", true) }
             return try DirectoryCall.call(resource, action, sent, arguments)
         }
     }
 
     /// Creates, updates or deletes what the first operand names, and says so.
     static func change(
-        _ resource: String, _ action: String, _ body: [UInt8], mayAsk: Bool = false,
+        _ resource: String, _ action: String, _ body: JSONObject, mayAsk: Bool = false,
         _ arguments: Arguments
     ) throws -> ExitCode {
         let (answer, isShown) = try call(

@@ -71,20 +71,12 @@ package enum ApplicationCommand {
         try AccessChanges.change("applications", action, body(arguments), arguments)
     }
 
-    static func body(_ arguments: Arguments) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("slug", arguments.positional[0], to: &body)
-        if let name = arguments.value("name") { object.member("name", name, to: &body) }
-        if let zone = arguments.value("time-zone") { object.member("time_zone", zone, to: &body) }
-        if let order = arguments.value("date-order") {
-            object.member("date_order", order, to: &body)
-        }
-        if let roles = arguments.value("roles") {
-            let slugs = roles.split(separator: ",").map(String.init).filter { $0 != "none" }
-            object.member("roles", slugs, to: &body)
-        }
-        object.close(to: &body)
-        return body
+    static func body(_ arguments: Arguments) -> JSONObject {
+        let roles = arguments.value("roles")?.split(separator: ",").map(String.init)
+        return [
+            "slug": arguments.positional[0], "name": arguments.value("name"),
+            "time_zone": arguments.value("time-zone"), "date_order": arguments.value("date-order"),
+            "roles": roles?.filter { $0 != "none" },
+        ]
     }
 }

@@ -68,9 +68,7 @@ package enum ProviderCommand {
     ]
 
     private static func set(_ arguments: Arguments) throws -> ExitCode {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        try addSettings(arguments, &object, to: &body)
+        var body = try settings(arguments)
         let client = try HTTPClient(arguments)
         let stored = try JSONAnswer(try client.answer(to: HTTPRequest(target: path)))
         let root = stored.document.root
@@ -81,15 +79,14 @@ package enum ProviderCommand {
             if arguments.value("redirect-uri") == nil {
                 let gateway = try Gateways(arguments).endpoints[0].url
                 let console = stored.optionalText("redirect_uri", root)
-                object.member("redirect_uri", console ?? "\(gateway)/console/", to: &body)
+                body.add("redirect_uri", console ?? "\(gateway)/console/")
             }
         }
         if arguments.value("issuer") != nil || arguments.value("client-id") != nil
             || arguments.isSet("new-secret")
         {
-            object.member("client_secret", try readSecret(), to: &body)
+            body.add("client_secret", try readSecret())
         }
-        object.close(to: &body)
         let endsPasswords =
             arguments.value("passwords") == "false" && stored.isTrue("passwords", root)
         // With the secret on standard input, a person at a terminal cannot be asked.
@@ -100,7 +97,7 @@ package enum ProviderCommand {
             endsPasswords
             ? "have them link their accounts, or add --confirm"
             : movesWatched ? "add --confirm to go on" : nil
-        let (changed, isShown) = try change("PUT", body, refusingWith: advice, arguments)
+        let (changed, isShown) = try change("PUT", body.jsonBytes, refusingWith: advice, arguments)
         let words =
             text(changed) + removedMapping(from: stored, to: changed)
             + (stored.isTrue("configured", root) ? "" : KeyReminder.text) + nextStep(arguments)
@@ -176,48 +173,34 @@ package enum ProviderCommand {
         }
     }
 
-    private static func addSettings(
-        _ arguments: Arguments, _ object: inout JSONObjectWriter, to body: inout [UInt8]
-    ) throws(UsageError) {
-        let texts: [(flag: String, member: StaticString)] = [
-            ("issuer", "issuer"), ("client-id", "client_id"), ("redirect-uri", "redirect_uri"),
-            ("claim", "claim"), ("label", "label"), ("record", "record"),
-            ("auth-method", "auth_method"),
+    private static func settings(_ arguments: Arguments) throws(UsageError) -> JSONObject {
+        let (scopes, mapping) = (arguments.all("scope"), arguments.all("map"))
+        var body: JSONObject = [
+            "issuer": arguments.value("issuer"), "client_id": arguments.value("client-id"),
+            "redirect_uri": arguments.value("redirect-uri"), "claim": arguments.value("claim"),
+            "label": arguments.value("label"), "record": arguments.value("record"),
+            "auth_method": arguments.value("auth-method"), "scopes": scopes.isEmpty ? nil : scopes,
+            "session_hours": try arguments.number("session-hours", in: 1...168),
         ]
-        for (flag, member) in texts {
-            if let value = arguments.value(flag) { object.member(member, value, to: &body) }
-        }
-        if !arguments.all("scope").isEmpty {
-            object.member("scopes", arguments.all("scope"), to: &body)
-        }
-        if let hours = try arguments.number("session-hours", in: 1...168) {
-            object.member("session_hours", hours, to: &body)
-        }
-        let toggles: [(flag: String, member: StaticString)] = [
+        for (flag, member) in [
             ("passwords", "passwords"), ("carry-links", "carry_links"),
             ("accept-unverified-addresses", "accept_unverified_addresses"),
-        ]
-        for (flag, member) in toggles where arguments.value(flag) != nil {
-            object.member(member, arguments.isSet(flag), to: &body)
+        ] where arguments.value(flag) != nil {
+            body.add(member, arguments.isSet(flag))
         }
-        guard !arguments.all("map").isEmpty else { return }
-        object.name("mapping", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for text in arguments.all("map") where text != "none" {
-            // A value may have equals signs itself, as in `cn=it,dc=example`.
-            let parts = text.split(separator: "=", omittingEmptySubsequences: false)
-            guard parts.count > 1, let role = parts.last?.split(separator: "/"), role.count == 2
-            else {
-                throw UsageError("--map takes VALUE=APP/ROLE, such as it=planox2/administrator")
-            }
-            array.element(to: &body)
-            var row = JSONObjectWriter(to: &body)
-            row.member("value", parts.dropLast().joined(separator: "="), to: &body)
-            row.member("application", String(role[0]), to: &body)
-            row.member("role", String(role[1]), to: &body)
-            row.close(to: &body)
+        let rows: [JSONObject] = try mapping.filter { $0 != "none" }.map(mappingRow)
+        if !mapping.isEmpty { body.add("mapping", rows) }
+        return body
+    }
+
+    private static func mappingRow(_ text: String) throws(UsageError) -> JSONObject {
+        // A value may have equals signs itself, as in `cn=it,dc=example`.
+        let parts = text.split(separator: "=", omittingEmptySubsequences: false)
+        guard parts.count > 1, let role = parts.last?.split(separator: "/"), role.count == 2 else {
+            throw UsageError("--map takes VALUE=APP/ROLE, such as it=planox2/administrator")
         }
-        array.close(to: &body)
+        let value: String = parts.dropLast().joined(separator: "=")
+        return ["value": value, "application": String(role[0]), "role": String(role[1])]
     }
 
     private static func readSecret() throws -> String {

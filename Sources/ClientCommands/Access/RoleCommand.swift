@@ -65,17 +65,12 @@ package enum RoleCommand {
             throw UsageError(
                 "expected APPLICATION/ROLE, such as planox2/employee, not \"\(name)\"")
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("application", String(parts[0]), to: &body)
-        object.member("slug", String(parts[1]), to: &body)
-        if let name = arguments.value("name") { object.member("name", name, to: &body) }
-        if let reach = try Flag.reach(arguments) { object.member("reach", reach, to: &body) }
         let permissions = arguments.all("permission")
-        if !permissions.isEmpty {
-            object.member("permissions", permissions, to: &body)
-        }
-        object.close(to: &body)
+        let body: JSONObject = [
+            "application": String(parts[0]), "slug": String(parts[1]),
+            "name": arguments.value("name"), "reach": try Flag.reach(arguments),
+            "permissions": permissions.isEmpty ? nil : permissions,
+        ]
         return try AccessChanges.change(
             "roles", action, body, mayAsk: action == "delete", arguments)
     }

@@ -8,7 +8,7 @@ enum TestLogin {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         // Fails before the visit to the browser if the token is no administrator's.
         _ = try HTTPClient(arguments).answer(to: HTTPRequest(target: "/v1/sso"))
-        let begun = try DirectoryCall.call("sessions", "begin_sso", Array("{}".utf8), arguments)
+        let begun = try DirectoryCall.call("sessions", "begin_sso", [:], arguments)
         let data = try DirectoryCall.data(begun)
         StandardStream.error.write(
             "Open this address in a browser, and sign in:\n\(Printable.text(begun.text("url", data)))\n"
@@ -22,10 +22,9 @@ enum TestLogin {
             let reason = returned["error_description"] ?? returned["error"] ?? "it sent no code"
             throw CommandFailure(.refused, "the provider refused: \(Printable.text(reason))")
         }
-        var members: [(StaticString, String)] = [
-            ("code", code), ("verifier", begun.text("verifier", data)),
+        let members: JSONObject = [
+            "code": code, "verifier": begun.text("verifier", data), "iss": returned["iss"],
         ]
-        if let issuer = returned["iss"] { members.append(("iss", issuer)) }
         let request = IdempotentRequest.post("/v1/sso/test", members)
         let answer = try JSONAnswer(try HTTPClient(arguments).answer(to: request))
         let root = answer.document.root

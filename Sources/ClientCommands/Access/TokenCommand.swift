@@ -182,15 +182,11 @@ package enum TokenCommand {
     }
 
     static func revoke(_ id: String, _ arguments: Arguments) throws {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("id", id, to: &body)
-        object.close(to: &body)
-        _ = try DirectoryCall.call("tokens", "revoke", body, arguments)
+        _ = try DirectoryCall.call("tokens", "revoke", ["id": id], arguments)
     }
 
     /// The body that asks for a token.
-    static func parameters(_ arguments: Arguments) throws(UsageError) -> [UInt8] {
+    static func parameters(_ arguments: Arguments) throws(UsageError) -> JSONObject {
         let kind = arguments.value("kind") ?? (arguments.isSet("ping") ? "ping" : "app")
         guard ["app", "admin", "ping"].contains(kind) else {
             throw UsageError("--kind must be app, admin or ping, not \"\(kind)\"")
@@ -205,21 +201,14 @@ package enum TokenCommand {
         guard application != nil || kind == "admin" else {
             throw UsageError("--application is missing: it is required unless --kind is admin")
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("kind", kind, to: &body)
-        if let application { object.member("application", application, to: &body) }
-        if let name = arguments.value("name") { object.member("name", name, to: &body) }
-        if let text = try arguments.time("expires", looksAhead: true) {
-            guard !text.isEmpty else { throw UsageError("--expires takes a time, or such as 90d") }
-            object.member("expires_at", text, to: &body)
-        }
-        if let reach = try Flag.reach(arguments) { object.member("reach", reach, to: &body) }
-        if case let permissions = arguments.all("permission"), !permissions.isEmpty {
-            object.member("permissions", permissions, to: &body)
-        }
-        object.close(to: &body)
-        return body
+        let expiry = try arguments.time("expires", looksAhead: true)
+        guard expiry != "" else { throw UsageError("--expires takes a time, or such as 90d") }
+        let permissions = arguments.all("permission")
+        return [
+            "kind": kind, "application": application, "name": arguments.value("name"),
+            "expires_at": expiry, "reach": try Flag.reach(arguments),
+            "permissions": permissions.isEmpty ? nil : permissions,
+        ]
     }
 
     /// Shows the secret, or writes it where it is not seen.
@@ -243,12 +232,8 @@ package enum TokenCommand {
     static func show(_ secret: String, id: String, writtenTo path: String?, _ arguments: Arguments)
     {
         if arguments.isSet("json") {
-            var line: [UInt8] = []
-            var object = JSONObjectWriter(to: &line)
-            object.member("id", id, to: &line)
-            if path == nil { object.member("token", secret, to: &line) }
-            object.close(to: &line)
-            StandardStream.output.write(line + [0x0A])
+            let object: JSONObject = ["id": id, "token": path == nil ? secret : nil]
+            StandardStream.output.write(object.jsonLine)
         } else if let path {
             StandardStream.output.write("token \(id): \(path)\n")
         } else {

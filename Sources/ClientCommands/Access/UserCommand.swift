@@ -106,11 +106,8 @@ package enum UserCommand {
 
     static func delete(_ arguments: Arguments) throws -> ExitCode {
         let arguments: Arguments = try arguments.resolvingName(in: [.users], unlessItHas: "@")
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("id", arguments.positional[0], to: &body)
-        object.close(to: &body)
-        let answer = try DirectoryCall.call("users", "delete", body, arguments)
+        let answer = try DirectoryCall.call(
+            "users", "delete", ["id": arguments.positional[0]], arguments)
         let words = arguments.isSet("json") ? StandardStream.error : StandardStream.output
         if arguments.isSet("json") {
             StandardStream.output.write(answer.raw(try DirectoryCall.data(answer)) + "\n")
@@ -269,41 +266,30 @@ package enum UserCommand {
     static func body(
         _ subject: (name: String, value: String), _ arguments: Arguments,
         typedPassword: String? = nil
-    ) throws -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.name(subject.name, to: &body)
-        JSONWriter.append(subject.value, to: &body)
-        for (flag, member) in [
-            ("email", "email"), ("first-name", "first_name"), ("last-name", "last_name"),
-            ("phone", "phone"), ("company", "company_name"), ("sso-subject", "sso_subject"),
-        ] {
-            guard let value = arguments.value(flag) else { continue }
-            object.name(member, to: &body)
-            JSONWriter.append(value, to: &body)
-        }
-        if let password = try typedPassword ?? arguments.value("password-file").map(password) {
-            object.member("password", password, to: &body)
-        }
+    ) throws -> JSONObject {
+        let password: String? =
+            try typedPassword ?? arguments.value("password-file").map(Self.password)
+        var body: JSONObject = [
+            subject.name: subject.value, "email": arguments.value("email"),
+            "first_name": arguments.value("first-name"), "last_name": arguments.value("last-name"),
+            "phone": arguments.value("phone"), "company_name": arguments.value("company"),
+            "sso_subject": arguments.value("sso-subject"), "password": password,
+        ]
         // The gateway knows which records and roles the access stands for.
         if let level = try level(arguments) {
             let application: String = arguments.value("application") ?? ""
-            object.member("access", level == "none" ? level : "\(application)/\(level)", to: &body)
+            body.add("access", level == "none" ? level : "\(application)/\(level)")
         }
-        let lists: [(flag: String, member: StaticString)] = [
-            ("record", "records"), ("role", "roles"),
-        ]
-        for (flag, member) in lists where !arguments.all(flag).isEmpty {
-            object.member(member, arguments.all(flag).filter { $0 != "none" }, to: &body)
+        for (flag, member) in [("record", "records"), ("role", "roles")]
+        where !arguments.all(flag).isEmpty {
+            body.add(member, arguments.all(flag).filter { $0 != "none" })
         }
         for (flag, member) in [
             ("remember-me", "remember_me"), ("cluster-administrator", "cluster_administrator"),
             ("assigned-roles-only", "assigned_roles_only"),
         ] where arguments.value(flag) != nil {
-            object.name(member, to: &body)
-            JSONWriter.append(arguments.isSet(flag), to: &body)
+            body.add(member, arguments.isSet(flag))
         }
-        object.close(to: &body)
         return body
     }
 

@@ -63,22 +63,16 @@ package enum MailCommand {
         else {
             throw UsageError("no mail server is stored yet: give --smtp-server and --from")
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        let emptySize = body.count
-        if let server { object.member("server", server, to: &body) }
-        if let sender { object.member("from", sender, to: &body) }
+        var body: JSONObject = ["server": server, "from": sender]
         if arguments.value("insecure-plain-mail") != nil {
-            object.member("insecure_plain", arguments.isSet("insecure-plain-mail"), to: &body)
+            body.add("insecure_plain", arguments.isSet("insecure-plain-mail"))
         }
         if let (user, password) = try newLogin(arguments, stored) {
-            object.member("user", user, to: &body)
-            object.member("password", password, to: &body)
+            body += ["user": user, "password": password]
         }
-        guard body.count > emptySize else { throw UsageError("nothing to change: give a setting") }
-        object.close(to: &body)
+        guard !body.isEmpty else { throw UsageError("nothing to change: give a setting") }
         let request = HTTPRequest(
-            method: "PUT", target: path, contentType: "application/json", body: body,
+            method: "PUT", target: path, contentType: "application/json", body: body.jsonBytes,
             headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let isFirstLogin =
@@ -153,7 +147,7 @@ package enum MailCommand {
     private static func test(_ arguments: Arguments) throws -> ExitCode {
         let request = IdempotentRequest.post(
             "\(path)/test",
-            [("email", arguments.positional[0]), ("from", arguments.value("from") ?? "")])
+            ["email": arguments.positional[0], "from": arguments.value("from") ?? ""])
         let answer = try JSONAnswer(try HTTPClient(arguments).answer(to: request))
         let root = answer.document.root
         let text = Printable.text(answer.text("text", root))

@@ -33,11 +33,8 @@ package enum NotificationCommand {
     }
 
     static func read(_ arguments: Arguments) throws -> ExitCode {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("id", arguments.positional[0], to: &body)
-        object.close(to: &body)
-        let answer = try DirectoryCall.call("notifications", "read", body, arguments)
+        let answer = try DirectoryCall.call(
+            "notifications", "read", ["id": arguments.positional[0]], arguments)
         let data = try DirectoryCall.data(answer)
         if arguments.isSet("json") {
             StandardStream.output.write(answer.raw(data) + "\n")

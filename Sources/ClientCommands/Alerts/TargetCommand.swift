@@ -61,7 +61,7 @@ package enum TargetCommand {
             throw UsageError("--kind takes one of \(ChatTarget.kindList)")
         }
         let request = IdempotentRequest.post(
-            "/v1/targets", [("name", name), ("kind", kind), ("secret", try readSecret())])
+            "/v1/targets", ["name": name, "kind": kind, "secret": try readSecret()])
         return try HTTPClient.show(request, arguments) { _ in
             let reminder = (try? storedCount(arguments)) ?? 1 == 1 ? KeyReminder.text : ""
             return "created \(kind):\(name)\n\(reminder)next: daybook target test \(name)\n"
@@ -78,15 +78,10 @@ package enum TargetCommand {
 
     private static func update(_ arguments: Arguments) throws -> ExitCode {
         let name = try name(arguments)
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("secret", try readSecret(), to: &body)
-        object.member("new_key", arguments.isSet("new-key"), to: &body)
-        object.close(to: &body)
+        let body: JSONObject = ["secret": try readSecret(), "new_key": arguments.isSet("new-key")]
         let request = HTTPRequest(
             method: "PUT", target: "/v1/targets/\(name)", contentType: "application/json",
-            body: body,
-            headers: [IdempotentRequest.key])
+            body: body.jsonBytes, headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { _ in "updated \(name)\n" }
     }
 
@@ -127,7 +122,7 @@ package enum TargetCommand {
     private static func test(_ arguments: Arguments) throws -> ExitCode {
         let name = try name(arguments)
         let request = IdempotentRequest.post(
-            "/v1/targets/\(name)/test", [("kind", arguments.value("kind") ?? "")])
+            "/v1/targets/\(name)/test", ["kind": arguments.value("kind") ?? ""])
         let answer = try JSONAnswer(try HTTPClient(arguments).answer(to: request))
         let root = answer.document.root
         if arguments.isSet("json") { StandardStream.output.write(answer.raw(root) + "\n") }

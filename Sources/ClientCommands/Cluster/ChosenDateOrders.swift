@@ -20,7 +20,7 @@ enum ChosenDateOrders {
             orders[event.text("subject", root)] = event.text("to", order)
         }
         for slug in orders.filter({ $0.value == "mdy" }).keys.sorted() {
-            let read = IdempotentRequest.post("/api/v1/applications/read", [("slug", slug)])
+            let read = IdempotentRequest.post("/api/v1/applications/read", ["slug": slug])
             let application: JSONAnswer
             do throws(CommandFailure) {
                 application = try JSONAnswer(try client.answer(to: read))
@@ -35,7 +35,7 @@ enum ChosenDateOrders {
             guard order == nil || order == "mdy" else { continue }
             _ = try client.answer(
                 to: IdempotentRequest.post(
-                    "/api/v1/applications/update", [("slug", slug), ("date_order", "mdy")]))
+                    "/api/v1/applications/update", ["slug": slug, "date_order": "mdy"]))
         }
     }
 }

@@ -104,22 +104,17 @@ package struct HostClient {
     /// Posts to `/v1/cluster/PATH`.
     @discardableResult
     package func post(
-        _ path: String, node: NodeID, _ fields: [(StaticString, String)] = []
+        _ path: String, node: NodeID, _ fields: JSONObject = [:]
     ) throws(CommandFailure) -> [UInt8] {
         try send(Self.request(path, node: UInt64(node.value), fields))
     }
 
-    static func request(_ path: String, node: UInt64, _ fields: [(StaticString, String)])
-        -> HTTPRequest
-    {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("node", node, to: &body)
-        for (name, value) in fields { object.member(name, value, to: &body) }
-        object.close(to: &body)
+    static func request(_ path: String, node: UInt64, _ fields: JSONObject) -> HTTPRequest {
+        var body: JSONObject = ["node": node]
+        body += fields
         return HTTPRequest(
             method: "POST", target: "/v1/cluster/" + path, contentType: "application/json",
-            body: body)
+            body: body.jsonBytes)
     }
 
     /// A given gateway that cannot be reached is not tried again.

@@ -120,9 +120,7 @@ package enum MemberCommand {
 
     private static func request(_ path: String, node: UInt64, address: String? = nil) -> HTTPRequest
     {
-        var fields: [(StaticString, String)] = []
-        if let address { fields = [("address", address)] }
-        return HostClient.request("members" + path, node: node, fields)
+        HostClient.request("members" + path, node: node, ["address": address])
     }
 
     /// The answer for people: a row for each member.

@@ -69,26 +69,17 @@ struct PolicySavings {
 
     /// The JSON object `status` with the further member `policies`.
     func json(appendedTo status: [UInt8]) -> [UInt8] {
-        var output: [UInt8] = Array(status.prefix(status.lastIndex(of: UInt8(ascii: "}")) ?? 0))
-        output += ",\"policies\":".utf8
-        var array = JSONArrayWriter(to: &output)
-        for row in rows {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            object.member("policy", row.policy, to: &output)
-            object.member("events_gone", row.sum.gone, to: &output)
-            object.member("segment_bytes_freed", -row.sum.segmentChange, to: &output)
+        let policies = rows.map { policy, sum -> JSONObject in
             let derived =
-                row.sum.effect.map { UInt64(min($0.derivedBytes, 0).magnitude) }
-                ?? min(row.sum.expired, .max / Self.olderEventBytes) * Self.olderEventBytes
-            object.member("index_and_tree_bytes_freed", derived, to: &output)
-            if let effect = row.sum.effect {
-                object.name("effect", to: &output)
-                effect.appendJSON(to: &output)
-            }
-            object.close(to: &output)
+                sum.effect.map { UInt64(min($0.derivedBytes, 0).magnitude) }
+                ?? min(sum.expired, .max / Self.olderEventBytes) * Self.olderEventBytes
+            return [
+                "policy": policy, "events_gone": sum.gone,
+                "segment_bytes_freed": -sum.segmentChange, "index_and_tree_bytes_freed": derived,
+                "effect": sum.effect.map { RawJSON($0.json) },
+            ]
         }
-        array.close(to: &output)
-        return output + "}\n".utf8
+        let members = status.prefix(status.lastIndex(of: UInt8(ascii: "}")) ?? 0)
+        return Array(members) + ",\"policies\":\(policies.jsonText)}\n".utf8
     }
 }

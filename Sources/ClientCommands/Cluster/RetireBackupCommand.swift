@@ -34,13 +34,9 @@ package enum RetireBackupCommand {
                     + (known.isEmpty
                         ? "" : ". The destinations are \(known.joined(separator: ", "))"))
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("destination", name, to: &body)
-        object.close(to: &body)
         let request = HTTPRequest(
             method: "POST", target: "/v1/cluster/backups/retire", contentType: "application/json",
-            body: body)
+            body: JSONObject(["destination": name]).jsonBytes)
         let answer = try JSONAnswer(try client.answer(to: request))
         StandardStream.output.write(
             arguments.isSet("json")

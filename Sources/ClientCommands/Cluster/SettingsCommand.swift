@@ -30,7 +30,7 @@ package enum SettingsCommand {
         if let operand, !["notify", "watch_backups"].contains(operand) {
             request.method = "POST"
             request.contentType = "application/json"
-            request.body = try body(operand)
+            request.body = try body(operand).jsonBytes
         }
         // Scripts compare the whole output with `record_reads=…`, so only people get all lines.
         let showsAll = operand == nil && StandardStream.output.isTerminal
@@ -48,24 +48,20 @@ package enum SettingsCommand {
         }
     }
 
-    private static func body(_ operand: String) throws -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
+    private static func body(_ operand: String) throws -> JSONObject {
         let targets = operand.dropFirst("notify=".count).split { $0 == "," || $0 == " " }
         if let isOn = ["record_reads=true": true, "record_reads=false": false][operand] {
-            object.member("record_reads", isOn, to: &body)
+            return ["record_reads": isOn]
         } else if let isOn = ["watch_backups=true": true, "watch_backups=false": false][operand] {
-            object.member("watch_backups", isOn, to: &body)
+            return ["watch_backups": isOn]
         } else if operand.hasPrefix("notify="), !targets.isEmpty {
-            object.member("notify", targets.map { String($0) }, to: &body)
+            return ["notify": targets.map { String($0) }]
         } else {
             throw UsageError(
                 "expected record_reads=true or record_reads=false, the same for watch_backups, "
                     + "or notify= and targets, none or default"
             )
         }
-        object.close(to: &body)
-        return body
     }
 
     private static func notifyLine(_ answer: JSONAnswer) -> String {

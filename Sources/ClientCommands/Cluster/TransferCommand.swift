@@ -23,10 +23,7 @@ package enum TransferCommand {
         guard let node = UInt32(arguments.positional[0]), node > 0 else {
             throw UsageError("NODE must be a node number, not \"\(arguments.positional[0])\"")
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("node", Int64(node), to: &body)
-        object.close(to: &body)
+        let body = JSONObject(["node": node]).jsonBytes
         return try HTTPClient.show(
             HTTPRequest(
                 method: "POST", target: "/v1/cluster/transfer", contentType: "application/json",

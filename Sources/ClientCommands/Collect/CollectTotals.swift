@@ -110,24 +110,17 @@ struct CollectTotals {
     }
 
     var json: [UInt8] {
-        let counts: [(StaticString, Int)] = [
-            ("runs", runs), ("recorded", recorded), ("duplicates", duplicates),
-            ("expired", expired), ("refused", refused), ("failed", failed), ("running", running),
-            ("held", held),
-            ("lines", report.lines.lines), ("not_understood", report.lines.notUnderstood),
-            ("too_long", report.lines.tooLong), ("gaps", report.lines.gaps.count),
-            ("unfinished_lines", report.lines.unfinishedFiles.count),
-            ("ends_without_start", report.unmatched.endsWithoutStart),
-            ("step_errors_without_run", report.unmatched.stepErrorsWithoutRun),
-            ("sessions_without_run", report.unmatched.sessionsWithoutRun),
-            ("forgotten", report.unmatched.forgottenRuns),
-            ("server_errors", report.unmatched.serverErrors),
-        ]
-        var text: [UInt8] = []
-        var object = JSONObjectWriter(to: &text)
-        for (name, count) in counts { object.member(name, Int64(count), to: &text) }
-        object.member("never_ran", report.neverRan, to: &text)
-        object.close(to: &text)
-        return text + [0x0A]
+        let (lines, unmatched) = (report.lines, report.unmatched)
+        return JSONObject([
+            "runs": runs, "recorded": recorded, "duplicates": duplicates, "expired": expired,
+            "refused": refused, "failed": failed, "running": running, "held": held,
+            "lines": lines.lines, "not_understood": lines.notUnderstood, "too_long": lines.tooLong,
+            "gaps": lines.gaps.count, "unfinished_lines": lines.unfinishedFiles.count,
+            "ends_without_start": unmatched.endsWithoutStart,
+            "step_errors_without_run": unmatched.stepErrorsWithoutRun,
+            "sessions_without_run": unmatched.sessionsWithoutRun,
+            "forgotten": unmatched.forgottenRuns, "server_errors": unmatched.serverErrors,
+            "never_ran": report.neverRan,
+        ]).jsonLine
     }
 }

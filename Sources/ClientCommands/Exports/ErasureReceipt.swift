@@ -79,13 +79,9 @@ enum ErasureReceipt {
     /// and `daybook verify` accepts nothing unsigned in a receipt. A failure is only a warning.
     static func save(_ files: CheckedNodes, beside receipt: String) {
         let path: String = receipt + ".nodes.json"
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        let now = Timestamp.now
-        object.member("checked_at", RFC3339.text(now), to: &output)
-        files.append(&object, to: &output)
-        object.close(to: &output)
-        output.append(0x0A)
+        var object: JSONObject = ["checked_at": Timestamp.now]
+        object += files.json
+        let output = object.jsonLine
         do throws(SystemError) {
             var file = try OutputFile(finishing: path)
             try file.write(output, 0..<output.count)

@@ -24,54 +24,41 @@ enum JobNote {
             if case .exited(let code) = ending { goodCodes.contains(code) } else { false }
         let message: String? =
             (isGood ? nil : message(of: ending)) ?? (isDiscarded ? discardedMessage : nil)
-        var note: [UInt8] = []
-        var object = JSONObjectWriter(to: &note)
-        object.member("outcome", message == nil ? "ok" : "failed", to: &note)
-        object.member("exit_code", Int64(ending.exitCode), to: &note)
-        if let signal = ending.signalName { object.member("signal", signal, to: &note) }
-        if let message { object.member("message", message, to: &note) }
+        var note: JSONObject = [
+            "outcome": message == nil ? "ok" : "failed", "exit_code": Int(ending.exitCode),
+            "signal": ending.signalName, "message": message,
+        ]
         switch earlierRun {
         case .notRunning: break
-        case .running(let startTime): object.member("earlier_run_start", startTime, to: &note)
-        case .unknown: object.member("earlier_run_unknown", true, to: &note)
+        case .running(let startTime): note.add("earlier_run_start", startTime)
+        case .unknown: note.add("earlier_run_unknown", true)
         }
         let kept: (text: String, isTruncated: Bool) = text(
             output: redact(output), error: redact(error))
-        if !kept.text.isEmpty { object.member("output", kept.text, to: &note) }
-        if kept.isTruncated { object.member("output_truncated", true, to: &note) }
-        if isDiscarded { object.member("output_discarded", true, to: &note) }
-        object.close(to: &note)
-        return note
+        note += [
+            "output": kept.text.isEmpty ? nil : kept.text,
+            "output_truncated": kept.isTruncated ? true : nil,
+            "output_discarded": isDiscarded ? true : nil,
+        ]
+        return note.jsonBytes
     }
 
     static func lost(reportedAt time: String) -> [UInt8] {
-        var note: [UInt8] = []
-        var object = JSONObjectWriter(to: &note)
-        object.member("outcome", "failed", to: &note)
-        object.member("ending", "lost", to: &note)
-        object.member(
-            "message",
+        let message =
             "the job's result is unknown: daybook run was killed, its host went down, or it could "
-                + "not store the result", to: &note)
-        object.member("reported_at", time, to: &note)
-        object.close(to: &note)
-        return note
+            + "not store the result"
+        return JSONObject([
+            "outcome": "failed", "ending": "lost", "message": message, "reported_at": time,
+        ]).jsonBytes
     }
 
     static func dropped(_ runs: DroppedRuns, reportedAt time: String) -> [UInt8] {
-        var note: [UInt8] = []
-        var object = JSONObjectWriter(to: &note)
-        object.member("outcome", "failed", to: &note)
-        object.member(
-            "message",
-            "the spool was full, and dropped the events of \(Counted.text(runs.count, "run"))",
-            to: &note)
-        object.member("dropped_runs", runs.count, to: &note)
-        object.member("first_start", runs.firstStart, to: &note)
-        object.member("last_start", runs.lastStart, to: &note)
-        object.member("reported_at", time, to: &note)
-        object.close(to: &note)
-        return note
+        let message =
+            "the spool was full, and dropped the events of \(Counted.text(runs.count, "run"))"
+        return JSONObject([
+            "outcome": "failed", "message": message, "dropped_runs": runs.count,
+            "first_start": runs.firstStart, "last_start": runs.lastStart, "reported_at": time,
+        ]).jsonBytes
     }
 
     private static func message(of ending: JobEnding) -> String? {

@@ -50,25 +50,11 @@ struct JobRun: Equatable, Sendable {
         _ application: String?, note: [UInt8]?, stopTime: String? = nil,
         expectedRevision: UInt64? = nil
     ) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        if let application { object.member("application", application, to: &output) }
-        object.member("unique_id", "run-" + id, to: &output)
-        object.member("script_name", script, to: &output)
-        object.member("file_name", file, to: &output)
-        object.member("host_name", host, to: &output)
-        object.member("start_time", startTime, to: &output)
-        if let stopTime { object.member("stop_time", stopTime, to: &output) }
-        if let note {
-            object.name("notes", to: &output)
-            output += [UInt8(ascii: "[")] + note + [UInt8(ascii: "]")]
-        }
-        object.member("updated_in", Self.writer, to: &output)
-        if let expectedRevision {
-            object.member("expected_revision", expectedRevision, to: &output)
-        }
-        object.close(to: &output)
-        output.append(0x0A)
-        return output
+        JSONObject([
+            "application": application, "unique_id": "run-\(id)", "script_name": script,
+            "file_name": file, "host_name": host, "start_time": startTime, "stop_time": stopTime,
+            "notes": note.map { [RawJSON($0)] }, "updated_in": Self.writer,
+            "expected_revision": expectedRevision,
+        ]).jsonLine
     }
 }

@@ -34,17 +34,16 @@ struct SpoolDestination: Hashable, Sendable {
 
     /// Part of file names, so that the runs of other destinations need not be opened.
     var key: String {
-        var bytes: [UInt8] = []
-        var object = JSONObjectWriter(to: &bytes)
-        write(to: &object, &bytes)
+        // The names of existing files were made without the closing brace.
+        let bytes = Array(json.jsonBytes.dropLast())
         return Hex.encode(Array(SHA256().hash(bytes).prefix(8)))
     }
 
-    func write(to object: inout JSONObjectWriter, _ output: inout [UInt8]) {
-        object.member("gateways", gateways.joined(separator: ","), to: &output)
-        if let application { object.member("application", application, to: &output) }
-        if let tokenSource { object.member("token_source", tokenSource, to: &output) }
-        if let tokenHash { object.member("token_hash", tokenHash, to: &output) }
+    var json: JSONObject {
+        [
+            "gateways": gateways.joined(separator: ","), "application": application,
+            "token_source": tokenSource, "token_hash": tokenHash,
+        ]
     }
 }
 

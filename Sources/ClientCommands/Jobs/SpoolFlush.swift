@@ -94,7 +94,7 @@ enum SpoolFlush {
     }
 
     private static func print(_ summary: Summary, path: String, _ arguments: Arguments) {
-        let remaining: [(member: StaticString, count: Int, words: String)] = [
+        let remaining: [(member: String, count: Int, words: String)] = [
             ("running", summary.running, "still running"),
             ("other_connections", summary.otherConnections, "for other connections"),
             ("refused", summary.refused, "set aside as refused"),
@@ -107,12 +107,8 @@ enum SpoolFlush {
             return StandardStream.output.write(
                 "\(Printable.text(path)): \(parts.joined(separator: ", "))\n")
         }
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("sent", Int64(summary.sent), to: &output)
-        object.member("waiting", Int64(summary.waiting), to: &output)
-        for part in remaining { object.member(part.member, Int64(part.count), to: &output) }
-        object.close(to: &output)
-        StandardStream.output.write(output + [0x0A])
+        var object: JSONObject = ["sent": summary.sent, "waiting": summary.waiting]
+        for part in remaining { object.add(part.member, part.count) }
+        StandardStream.output.write(object.jsonLine)
     }
 }

@@ -31,30 +31,16 @@ struct SpoolRecord: Equatable, Sendable {
     var dropped: DroppedRuns?
 
     var encoded: [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        destination.write(to: &object, &body)
-        object.member("id", run.id, to: &body)
-        object.member("script", run.script, to: &body)
-        object.member("file", run.file, to: &body)
-        object.member("host", run.host, to: &body)
-        object.member("start_time", run.startTime, to: &body)
-        if let stop = run.stop {
-            object.member("stop_time", stop.time, to: &body)
-            object.name("note", to: &body)
-            body += stop.note
-        }
-        if let process {
-            object.member("process", Int64(process.identifier), to: &body)
-            object.member("process_origin", process.origin, to: &body)
-        }
-        if let dropped {
-            object.member("dropped", dropped.count, to: &body)
-            object.member("first_start", dropped.firstStart, to: &body)
-            object.member("last_start", dropped.lastStart, to: &body)
-        }
-        object.close(to: &body)
-        body.append(0x0A)
+        var object = destination.json
+        object += [
+            "id": run.id, "script": run.script, "file": run.file, "host": run.host,
+            "start_time": run.startTime, "stop_time": run.stop?.time,
+            "note": run.stop.map { RawJSON($0.note) },
+            "process": process.map { Int($0.identifier) }, "process_origin": process?.origin,
+            "dropped": dropped?.count, "first_start": dropped?.firstStart,
+            "last_start": dropped?.lastStart,
+        ]
+        let body = object.jsonLine
         return Self.firstLine(for: body) + body
     }
 

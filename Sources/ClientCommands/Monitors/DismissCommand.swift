@@ -94,21 +94,15 @@ package enum DismissCommand {
         func post(
             _ verb: String, host: String?, problem: String? = nil, sequence: UInt64? = nil
         ) throws -> String {
-            var body: [UInt8] = []
-            var object = JSONObjectWriter(to: &body)
+            var body: JSONObject = [:]
             for member in ScriptRequests.keyMembers {
-                object.member(member, page.optionalText(member, row) ?? "", to: &body)
+                body.add("\(member)", page.optionalText(member, row) ?? "")
             }
-            if let host { object.member("host_name", host, to: &body) }
-            if let problem { object.member("problem", problem, to: &body) }
-            if let sequence { object.member("sequence", sequence, to: &body) }
+            body += ["host_name": host, "problem": problem, "sequence": sequence]
             // Without it, a gateway of release 0.7.0 would end the watch.
-            if verb == "dismiss", problem == "overdue" {
-                object.member("past_only", true, to: &body)
-            }
-            object.close(to: &body)
+            if verb == "dismiss", problem == "overdue" { body.add("past_only", true) }
             _ = try requests.client.answer(to: IdempotentRequest.post("/v1/scripts/\(verb)", body))
-            return String(decoding: body, as: UTF8.self)
+            return body.jsonText
         }
     }
 

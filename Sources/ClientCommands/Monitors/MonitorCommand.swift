@@ -84,7 +84,7 @@ package enum MonitorCommand {
     private static func create(_ arguments: Arguments) throws -> ExitCode {
         let arguments = try arguments.withCronZone()
         try MonitorFlags.requireKinds(arguments)
-        let body: [UInt8] = try MonitorFlags.body(name: arguments.positional[0], arguments) ?? []
+        let body = try MonitorFlags.body(name: arguments.positional[0], arguments)
         var isCreated = false
         let request = IdempotentRequest.post("/v1/monitors", body)
         let code = try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
@@ -98,7 +98,8 @@ package enum MonitorCommand {
     private static func update(_ arguments: Arguments) throws -> ExitCode {
         let arguments = try arguments.withCronZone(ofMonitorAt: try path(arguments))
         try MonitorFlags.requireKinds(arguments)
-        guard let body = try MonitorFlags.body(name: nil, arguments) else {
+        let body = try MonitorFlags.body(name: nil, arguments)
+        guard !body.isEmpty else {
             throw UsageError("nothing to change: give a setting, or --clear")
         }
         let request: HTTPRequest = IdempotentRequest.post(try path(arguments) + "/update", body)
@@ -120,7 +121,7 @@ package enum MonitorCommand {
         let arguments = try arguments.withCronZone()
         let name: String = arguments.positional.first ?? "preview"
         try MonitorFlags.requireKinds(arguments)
-        let body: [UInt8] = try MonitorFlags.body(name: name, arguments) ?? []
+        let body = try MonitorFlags.body(name: name, arguments)
         let request: HTTPRequest = IdempotentRequest.post("/v1/monitor-previews", body)
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             MonitorPreviewText.lines(try JSONAnswer(body), zone: arguments.value("time-zone"))

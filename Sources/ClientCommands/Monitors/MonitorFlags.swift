@@ -99,27 +99,19 @@ enum MonitorFlags {
         }
     }
 
-    /// A JSON object with the settings that are given; nil if it would be empty.
-    static func body(name: String?, _ arguments: Arguments) throws(UsageError) -> [UInt8]? {
+    /// A JSON object with the settings that are given.
+    static func body(name: String?, _ arguments: Arguments) throws(UsageError) -> JSONObject {
         let cleared: [String] = try clearedFlags(arguments)
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        var isEmpty: Bool = name == nil
-        if let name { object.member("name", name, to: &output) }
+        var body: JSONObject = ["name": name]
         for setting in settings {
             let flag: String = setting.flag.name
-            let value: String? = arguments.value(flag) ?? preset(for: flag, arguments)
-            guard value != nil || cleared.contains(flag) else { continue }
-            isEmpty = false
-            object.name(setting.member, to: &output)
-            if let value, !cleared.contains(flag) {
-                try append(value, of: setting, arguments, to: &output)
-            } else {
-                JSONWriter.appendNull(to: &output)
+            if cleared.contains(flag) {
+                body.add(setting.member, RawJSON.null)
+            } else if let value = arguments.value(flag) ?? preset(for: flag, arguments) {
+                body.add(setting.member, try json(value, of: setting, arguments))
             }
         }
-        object.close(to: &output)
-        return isEmpty ? nil : output
+        return body
     }
 
     private static func clearedFlags(_ arguments: Arguments) throws(UsageError) -> [String] {
@@ -149,32 +141,23 @@ enum MonitorFlags {
         }
     }
 
-    private static func append(
-        _ value: String, of setting: Setting, _ arguments: Arguments, to output: inout [UInt8]
-    ) throws(UsageError) {
+    private static func json(_ value: String, of setting: Setting, _ arguments: Arguments)
+        throws(UsageError) -> any JSONValue
+    {
         let flag: String = setting.flag.name
         // A blank value suggests an unset shell variable. The gateway would treat it as no setting.
         guard !value.allSatisfy(\.isWhitespace) else { throw UsageError("--\(flag) is blank") }
         switch setting.kind {
-        case .text: JSONWriter.append(value, to: &output)
-        case .query:
-            let query = try TypedTimes(arguments).query(value, in: flag, isStored: true)
-            JSONWriter.append(query, to: &output)
-        case .toggle: JSONWriter.append(value == "true", to: &output)
-        case .duration:
-            JSONWriter.append(try arguments.seconds(flag) ?? 0, to: &output)
+        case .text: return value
+        case .query: return try TypedTimes(arguments).query(value, in: flag, isStored: true)
+        case .toggle: return value == "true"
+        case .duration: return try arguments.seconds(flag) ?? 0
         case .count:
             guard let count = UInt64(value) else {
                 throw UsageError("--\(flag) takes a whole number, not \"\(value)\"")
             }
-            JSONWriter.append(count, to: &output)
-        case .texts:
-            var array = JSONArrayWriter(to: &output)
-            for text in arguments.all(flag) {
-                array.element(to: &output)
-                JSONWriter.append(text, to: &output)
-            }
-            array.close(to: &output)
+            return count
+        case .texts: return arguments.all(flag)
         }
     }
 }

@@ -17,7 +17,7 @@ struct MonitorWarnings {
         client = try HTTPClient(arguments)
     }
 
-    func print(ofNew definition: [UInt8]) {
+    func print(ofNew definition: JSONObject) {
         printTargets()
         guard let preview = ask(IdempotentRequest.post("/v1/monitor-previews", definition)) else {
             return
@@ -76,11 +76,7 @@ struct MonitorWarnings {
     func printIdle(among names: [String]) {
         for name in names {
             let target = "/v1/monitor-previews?monitor=\(PercentEncoding.encode(name))"
-            var body: [UInt8] = []
-            var object = JSONObjectWriter(to: &body)
-            object.member("name", name, to: &body)
-            object.close(to: &body)
-            guard let response = ask(IdempotentRequest.post(target, body)),
+            guard let response = ask(IdempotentRequest.post(target, ["name": name])),
                 case let preview = MonitorText(response), preview.scheduledCount == 0,
                 let watches = preview.watches
             else { continue }

@@ -42,12 +42,11 @@ enum MuteCommand {
 
     private static func runMute(_ arguments: Arguments) throws -> ExitCode {
         let arguments = try arguments.withCronZone(ofMonitorAt: try MonitorCommand.path(arguments))
-        let given: [(StaticString, String?)] = [
-            ("host_name", arguments.value("host")), ("script_name", arguments.value("script")),
-            ("from", try arguments.time("from", looksAhead: true)),
-            ("cron", arguments.value("cron")), ("time_zone", arguments.value("time-zone")),
+        var members: JSONObject = [
+            "host_name": arguments.value("host"), "script_name": arguments.value("script"),
+            "from": try arguments.time("from", looksAhead: true), "cron": arguments.value("cron"),
+            "time_zone": arguments.value("time-zone"),
         ]
-        var members = given.compactMap { name, value in value.map { (name, $0) } }
         let repeats = arguments.value("cron") != nil
         let (seconds, until) = (
             try arguments.seconds("for"), try arguments.time("until", looksAhead: true)
@@ -59,11 +58,11 @@ enum MuteCommand {
         if let seconds, members.isEmpty {
             // An older gateway knows only `until`.
             let end = Clock.wallMicroseconds() + Int64(seconds) * 1_000_000
-            members.append(("until", RFC3339.text(Timestamp(microseconds: end))))
+            members.add("until", Timestamp(microseconds: end))
         } else if let seconds {
-            members.append(("duration_seconds", "\(seconds)"))
+            members.add("duration_seconds", "\(seconds)")
         }
-        if let until { members.append(("until", until)) }
+        members.add("until", until)
         let path = try MonitorCommand.path(arguments) + "/mute"
         return try showState(IdempotentRequest.post(path, members), arguments)
     }
@@ -73,7 +72,7 @@ enum MuteCommand {
             return try showState(try MonitorCommand.action("unmute", arguments), arguments)
         }
         let path = try MonitorCommand.path(arguments) + "/remove-quiet-time"
-        return try showState(IdempotentRequest.post(path, [("id", id)]), arguments)
+        return try showState(IdempotentRequest.post(path, ["id": id]), arguments)
     }
 
     private static func showState(

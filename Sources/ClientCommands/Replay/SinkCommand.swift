@@ -75,22 +75,16 @@ package enum SinkCommand {
 
     static func create(_ arguments: Arguments) throws -> ExitCode {
         guard let kind = arguments.value("kind") else { throw UsageError("--kind is missing") }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("name", arguments.positional[0], to: &body)
-        if arguments.positional.count > 1 {
-            object.member("address", arguments.positional[1], to: &body)
-        } else if !Sink.Kind.allCases.contains(where: { $0.slug == kind && $0.hasSecretURL }) {
+        let address: String? = arguments.positional.dropFirst().first
+        if address == nil,
+            !Sink.Kind.allCases.contains(where: { $0.slug == kind && $0.hasSecretURL })
+        {
             throw UsageError(
                 "ADDRESS is missing: it is required except for the kinds \(ChatTarget.kindList)")
         }
-        object.member("kind", kind, to: &body)
-        try append(selectionOf: arguments, &object, to: &body)
-        for (flag, name) in options where arguments.isSet(flag) {
-            object.name(name, to: &body)
-            JSONWriter.append(true, to: &body)
-        }
-        object.close(to: &body)
+        var body: JSONObject = ["name": arguments.positional[0], "address": address, "kind": kind]
+        body += try selection(arguments)
+        for (flag, name) in options where arguments.isSet(flag) { body.add(name, true) }
         let client = try HTTPClient(arguments)
         if arguments.value("query") != nil { try require(.v4, for: "--query", client) }
         if arguments.isSet("removals") { try require(.v6, for: "--removals", client) }
@@ -103,14 +97,12 @@ package enum SinkCommand {
         return .done
     }
 
-    /// Appends the members for `selectionFlags`.
-    static func append(
-        selectionOf arguments: Arguments, _ object: inout JSONObjectWriter, to body: inout [UInt8]
-    ) throws(UsageError) {
-        object.member("filters", try arguments.filters(areStored: true), to: &body)
-        if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
-        if let query = try query(arguments) { object.member("q", query, to: &body) }
-        if let from = try arguments.start() { object.member("from", from, to: &body) }
+    /// The members for `selectionFlags`.
+    static func selection(_ arguments: Arguments) throws(UsageError) -> JSONObject {
+        try [
+            "filters": arguments.filters(areStored: true), "search.term": arguments.value("search"),
+            "q": query(arguments), "from": arguments.start(),
+        ]
     }
 
     static func printHint(of response: JSONAnswer) {

@@ -73,27 +73,21 @@ package enum SinkRepairCommand {
         ]
 
     static func update(_ arguments: Arguments) throws -> ExitCode {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        if let address = arguments.value("address") { object.member("address", address, to: &body) }
+        var body: JSONObject = ["address": arguments.value("address")]
         let filters: [String] = try arguments.filters(areStored: true)
         if try isChanged("filter", isGiven: !filters.isEmpty, arguments) {
-            object.member("filters", filters, to: &body)
+            body.add("filters", filters)
         }
         let term: String? = arguments.value("search")
         if try isChanged("search", isGiven: term != nil, arguments) {
-            object.member("search.term", term ?? "", to: &body)
+            body.add("search.term", term ?? "")
         }
         let query: String? = try SinkCommand.query(arguments)
         if try isChanged("query", isGiven: query != nil, arguments) {
-            object.member("q", query ?? "", to: &body)
+            body.add("q", query ?? "")
         }
-        for (member, isOn) in try options(arguments) {
-            object.name(member, to: &body)
-            JSONWriter.append(isOn, to: &body)
-        }
-        object.close(to: &body)
-        guard body.count > 2 else {
+        for (member, isOn) in try options(arguments) { body.add(member, isOn) }
+        guard !body.isEmpty else {
             throw UsageError("nothing to update: give at least one setting, such as --address")
         }
         let request: HTTPRequest = IdempotentRequest.post(

@@ -57,14 +57,10 @@ package enum SubscriptionCommand {
     ]
 
     private static func create(_ arguments: Arguments) throws -> ExitCode {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("name", arguments.positional[0], to: &body)
-        try SinkCommand.append(selectionOf: arguments, &object, to: &body)
-        if arguments.isSet("removals") { object.member("removals", true, to: &body) }
-        object.close(to: &body)
-        let request = IdempotentRequest.post(
-            "/v1/subscriptions", body)
+        var body: JSONObject = ["name": arguments.positional[0]]
+        body += try SinkCommand.selection(arguments)
+        if arguments.isSet("removals") { body.add("removals", true) }
+        let request = IdempotentRequest.post("/v1/subscriptions", body)
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let row = try JSONAnswer(body)
             SinkCommand.printHint(of: row)
@@ -77,11 +73,7 @@ package enum SubscriptionCommand {
 
     private static func reset(_ arguments: Arguments) throws -> ExitCode {
         guard let from = try arguments.start() else { throw UsageError("--from is missing") }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("from", from, to: &body)
-        object.member("dry_run", arguments.isSet("dry-run"), to: &body)
-        object.close(to: &body)
+        let body: JSONObject = ["from": from, "dry_run": arguments.isSet("dry-run")]
         let name = arguments.positional[0]
         var path = "/v1/subscriptions/\(PercentEncoding.encode(name))/reset"
         do {

@@ -91,8 +91,9 @@ struct SubscriptionReplay: ~Copyable {
     private mutating func acknowledge(_ page: JSONAnswer) throws -> Bool {
         let root = page.document.root
         guard let sequence = UInt64(page.text("sequence", root)) else { return true }
-        let generation = UInt64(page.text("generation", root)).map { ",\"generation\":\($0)" } ?? ""
-        let body = "{\"sequence\":\(sequence),\"lease\":\"\(lease)\"\(generation)}"
+        let generation = UInt64(page.text("generation", root))
+        let body = JSONObject(["sequence": sequence, "lease": "\(lease)", "generation": generation])
+            .jsonText
         while body != acknowledged {
             do {
                 let request = IdempotentRequest.post("\(path)/acknowledge", Array(body.utf8))

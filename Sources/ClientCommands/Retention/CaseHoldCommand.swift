@@ -11,7 +11,7 @@ enum CaseHoldCommand {
 
     /// With the members of the request. They have variables of their own, so that one that is set for
     /// another command cannot narrow a hold.
-    private static let conditions: [(flag: Flag, member: StaticString)] = [
+    private static let conditions: [(flag: Flag, member: String)] = [
         (
             .value(
                 "application", "SLUG", "only events of this application",
@@ -65,7 +65,7 @@ enum CaseHoldCommand {
     }
 
     static func add(_ name: String, reason: String, _ arguments: Arguments) throws -> ExitCode {
-        var members: [(StaticString, String)] = [("name", name), ("reason", reason)]
+        var members: JSONObject = ["name": name, "reason": reason]
         for (flag, member) in conditions {
             let isTime = flag.form == .value("TIME")
             guard let value = try isTime ? arguments.time(flag.name) : arguments.value(flag.name)
@@ -74,7 +74,7 @@ enum CaseHoldCommand {
             guard arguments.overridden[flag.name] == nil else {
                 throw UsageError("--\(flag.name) takes one value: add a hold for each")
             }
-            members.append((member, value))
+            members.add(member, value)
         }
         let client = try HTTPClient(arguments)
         let hasStartTimes = arguments.value("since") != nil || arguments.value("before") != nil
@@ -115,7 +115,7 @@ enum CaseHoldCommand {
     static func count(_ arguments: Arguments) throws -> ExitCode {
         let count: UInt64 = try coveredCount(arguments.positional[0], try HTTPClient(arguments))
         if arguments.isSet("json") {
-            StandardStream.output.write("{\"events\":\(count)}\n")
+            StandardStream.output.write(JSONObject(["events": count]).jsonLine)
         } else {
             report(count)
         }

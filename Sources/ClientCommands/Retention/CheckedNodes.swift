@@ -64,16 +64,12 @@ struct CheckedNodes {
         }.joined()
     }
 
-    func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
+    var json: JSONObject {
         let unfinished = Set(unchecked + removed + setAside.map(\.node.id))
-        let lists: [(name: StaticString, ids: [UInt64])] = [
-            ("checked_nodes", checked.filter { !unfinished.contains($0) }),
-            ("unchecked_nodes", unfinished.sorted()),
+        return [
+            "checked_nodes": checked.filter { !unfinished.contains($0) },
+            "unchecked_nodes": unfinished.sorted(),
+            "set_aside": setAside.isEmpty ? nil : setAside.map(\.path),
         ]
-        for (name, ids) in lists {
-            object.name(name, to: &output)
-            output += "[\(ids.map { String($0) }.joined(separator: ","))]".utf8
-        }
-        if !setAside.isEmpty { object.member("set_aside", setAside.map(\.path), to: &output) }
     }
 }

@@ -54,7 +54,7 @@ package enum CompactCommand {
             try confirm(policy, client)
         }
         let answer = try JSONAnswer(
-            try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
+            try client.answer(to: IdempotentRequest.post("/v1/compactions", ["policy": policy])))
         let run = answer.text("run", answer.document.root)
         guard arguments.isSet("wait") else {
             StandardStream.output.write(
@@ -239,32 +239,20 @@ struct RunSummary {
     }
 
     var json: String {
-        var line: [UInt8] = []
-        var object = JSONObjectWriter(to: &line)
-        object.member("run", UInt64(run) ?? 0, to: &line)
-        object.member("policy", policy, to: &line)
-        object.member("state", state, to: &line)
-        object.member("segments", UInt64(segments) ?? 0, to: &line)
-        object.member("events_compacted", compacted, to: &line)
-        object.member("events_erased", erased, to: &line)
-        object.member("bytes_before", before, to: &line)
-        object.member("bytes_after", after, to: &line)
-        object.member("events_expired", expired, to: &line)
-        if policy == "drop-damaged" { object.member("events_dropped", expired, to: &line) }
-        if let effect {
-            object.name("effect", to: &line)
-            effect.appendJSON(to: &line)
-        }
+        var object: JSONObject = [
+            "run": UInt64(run) ?? 0, "policy": policy, "state": state,
+            "segments": UInt64(segments) ?? 0, "events_compacted": compacted,
+            "events_erased": erased, "bytes_before": before, "bytes_after": after,
+            "events_expired": expired, "events_dropped": policy == "drop-damaged" ? expired : nil,
+            "effect": effect.map { RawJSON($0.json) },
+        ]
         if logged.spared > 0 {
-            object.member("revisions_spared", logged.spared, to: &line)
-            object.name("waited_for", to: &line)
-            waitedFor.appendJSON(to: &line)
+            object += [
+                "revisions_spared": logged.spared, "waited_for": waitedFor.map { RawJSON($0.json) },
+            ]
         }
-        files.append(&object, to: &line)
-        if !reasons.isEmpty {
-            object.member("because", reasons.joined(separator: "; "), to: &line)
-        }
-        object.close(to: &line)
-        return String(decoding: line, as: UTF8.self) + "\n"
+        object += files.json
+        if !reasons.isEmpty { object.add("because", reasons.joined(separator: "; ")) }
+        return object.jsonText + "\n"
     }
 }

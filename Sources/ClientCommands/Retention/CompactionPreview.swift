@@ -10,26 +10,19 @@ import Records
 /// `retention set`.
 enum CompactionPreview {
     static func fetch(policy: String, _ client: HTTPClient) throws -> EstimateSum {
-        try fetch("/v1/compactions", client) { object, body in
-            object.member("policy", policy, to: &body)
-            object.member("dry_run", true, to: &body)
-        }
+        try fetch("/v1/compactions", client, members: ["policy": policy, "dry_run": true])
     }
 
-    /// Requests one page after the other. `members` writes the parameters except `from`.
-    static func fetch(
-        _ target: String, _ client: HTTPClient,
-        members: (inout JSONObjectWriter, inout [UInt8]) -> Void
-    ) throws -> EstimateSum {
+    /// Requests one page after the other. `members` are the parameters except `from`.
+    static func fetch(_ target: String, _ client: HTTPClient, members: JSONObject) throws
+        -> EstimateSum
+    {
         var total = EstimateSum()
         var next: String? = "0"
         var pages = PageWatch()
         while let offset = next {
-            var body: [UInt8] = []
-            var object = JSONObjectWriter(to: &body)
-            members(&object, &body)
-            object.member("from", UInt64(offset) ?? 0, to: &body)
-            object.close(to: &body)
+            var body = members
+            body.add("from", UInt64(offset) ?? 0)
             let response = try JSONAnswer(
                 try client.answer(to: IdempotentRequest.post(target, body)))
             total.add(response)
@@ -72,7 +65,7 @@ struct EstimateSum {
     /// A terminal gets no table of more segments.
     private static let shownRows: Int = 20
 
-    private var rows: [String] = []
+    private var rows: [RawJSON] = []
     private(set) var drop: DropSum = .init()
     private(set) var kept: UInt64 = 0
     private(set) var gone: UInt64 = 0
@@ -115,7 +108,7 @@ struct EstimateSum {
         }
         for segment in answer.elements("segments", answer.document.root) {
             let number = { UInt64(answer.text($0, segment)) ?? 0 }
-            rows.append(answer.raw(segment))
+            rows.append(RawJSON(answer.raw(segment)))
             let goes = number("events_compacted").saturatingAdd(number("events_erased"))
                 .saturatingAdd(number("events_expired"))
             kept = kept.saturatingAdd(number("events_kept"))
@@ -191,18 +184,16 @@ struct EstimateSum {
     }
 
     func json(_ policy: String) -> String {
-        var member = effect.map { ",\"effect\":" + String(decoding: $0.json, as: UTF8.self) } ?? ""
-        for case (let name, let views?) in [
-            ("readers", readers), ("waits_for", waitsFor.isEmpty ? nil : waitsFor),
-        ] {
-            var list: [UInt8] = []
-            views.appendJSON(to: &list)
-            member += ",\"\(name)\":" + String(decoding: list, as: UTF8.self)
-        }
-        if incidents > 0 { member += ",\"incidents_affected\":\(incidents)" }
-        return
-            "{\"dry_run\":true,\"policy\":\"\(policy)\",\"segments\":[\(rows.joined(separator: ","))],"
-            + "\"events_kept\":\(kept),\"events_gone\":\(gone),\"bytes_before\":\(before),"
-            + "\"bytes_after\":\(after)\(drop.members)\(member)}\n"
+        var object: JSONObject = [
+            "dry_run": true, "policy": policy, "segments": rows, "events_kept": kept,
+            "events_gone": gone, "bytes_before": before, "bytes_after": after,
+        ]
+        object += drop.json
+        object += [
+            "effect": effect.map { RawJSON($0.json) }, "readers": readers?.map { RawJSON($0.json) },
+            "waits_for": waitsFor.isEmpty ? nil : waitsFor.map { RawJSON($0.json) },
+            "incidents_affected": incidents > 0 ? incidents : nil,
+        ]
+        return object.jsonText + "\n"
     }
 }

@@ -35,18 +35,12 @@ struct DropSum {
         return lines.map { Printable.text($0) + "\n" }.joined()
     }
 
-    /// JSON members, each after a comma.
-    var members: String {
-        guard count > 0 else { return "" }
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("events_dropped", count, to: &output)
-        object.name("dropped_sequences", to: &output)
-        output += "[\(ranges.map(\.json).joined(separator: ","))]".utf8
-        object.member(
-            "holds_affected", unnamedCount.saturatingAdd(UInt64(heldIDs.count)), to: &output)
-        object.member("held_unique_ids", heldIDs.sorted(), to: &output)
-        object.member("case_holds", caseHolds.sorted(), to: &output)
-        return "," + String(decoding: output.dropFirst(), as: UTF8.self)
+    var json: JSONObject {
+        guard count > 0 else { return [:] }
+        return [
+            "events_dropped": count, "dropped_sequences": ranges.map { RawJSON($0.json) },
+            "holds_affected": unnamedCount.saturatingAdd(UInt64(heldIDs.count)),
+            "held_unique_ids": heldIDs.sorted(), "case_holds": caseHolds.sorted(),
+        ]
     }
 }

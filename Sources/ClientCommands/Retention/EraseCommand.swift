@@ -180,17 +180,14 @@ package enum EraseCommand {
     /// The gateway's response, with the nodes that were checked.
     private static func json(_ answer: JSONAnswer, _ files: CheckedNodes?) -> [UInt8] {
         guard let files else { return answer.bytes }
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
+        var object: JSONObject = [:]
         let names: [StaticString] = ["erased", "events", "log_index"]
         for name in names {
             guard let value = answer.member(name, answer.document.root) else { continue }
-            object.name(name, to: &output)
-            output += answer.raw(value).utf8
+            object.add("\(name)", RawJSON(answer.raw(value)))
         }
-        files.append(&object, to: &output)
-        object.close(to: &output)
-        return output
+        object += files.json
+        return object.jsonBytes
     }
 
     /// An entry at or after the erasure; 0 from an older gateway.
@@ -367,18 +364,16 @@ package enum EraseCommand {
         _ files: CheckedNodes?, understood: String?, matched: MatchedEvents?, isJSON: Bool
     ) {
         if isJSON {
-            var output: [UInt8] = []
-            var object = JSONObjectWriter(to: &output)
-            object.member("erased", UInt64(result.ids), to: &output)
-            object.member("events", result.events, to: &output)
-            object.member("refused", result.refused, to: &output)
-            if let understood { object.member("understood", understood, to: &output) }
-            (matched?.missing ?? []).append(in: &object, to: &output)
-            matched?.insideWords?.append(&object, to: &output)
-            files?.append(&object, to: &output)
-            searched?.append(&object, to: &output)
-            object.close(to: &output)
-            StandardStream.output.write(output + [0x0A])
+            var object: JSONObject = [
+                "erased": result.ids, "events": result.events, "refused": result.refused,
+                "understood": understood,
+            ]
+            for part in [
+                matched?.missing.json, matched?.insideWords?.json, files?.json, searched?.json,
+            ] {
+                object += part ?? [:]
+            }
+            StandardStream.output.write(object.jsonLine)
             return
         }
         let quotes: ErasedQuotes = searched ?? ErasedQuotes()

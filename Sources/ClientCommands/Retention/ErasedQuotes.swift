@@ -76,13 +76,9 @@ struct ErasedQuotes {
     private static func request(
         _ parameter: StaticString, _ text: String, _ reason: String?, _ from: UInt64
     ) -> HTTPRequest {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member(parameter, text, to: &body)
-        if let reason { object.member("reason", reason, to: &body) }
-        object.member("dry_run", reason == nil, to: &body)
-        object.member("from", from, to: &body)
-        object.close(to: &body)
+        let body: JSONObject = [
+            "\(parameter)": text, "reason": reason, "dry_run": reason == nil, "from": from,
+        ]
         return IdempotentRequest.post("/v1/erasures/records", body)
     }
 
@@ -106,7 +102,7 @@ struct ErasedQuotes {
         logIndex = max(logIndex, number("log_index"))
         if isErasing, number("erased") < found.count {
             let count: UInt64 = UInt64(found.count) - number("erased")
-            remaining.append("{\"kind\":\"held-records\",\"count\":\(count)}")
+            remaining.append(JSONObject(["kind": "held-records", "count": count]).jsonText)
             notes.append("\(Counted.text(count, "record")) about events under a legal hold")
         }
         for holder in page.elements("remaining", root) { take(holder, of: page) }
@@ -149,7 +145,7 @@ struct ErasedQuotes {
     mutating func keep(because cause: String) {
         guard !isEmpty else { return }
         let count: UInt64 = UInt64(records.count).saturatingAdd(notificationCount)
-        remaining.append("{\"kind\":\"spared-records\",\"count\":\(count)}")
+        remaining.append(JSONObject(["kind": "spared-records", "count": count]).jsonText)
         notes.append("\(counts(UInt64(records.count))): \(cause)")
         (records, notificationCount) = ([], 0)
     }
@@ -205,14 +201,12 @@ struct ErasedQuotes {
         }
     }
 
-    func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        object.member("records_checked", unchecked == nil, to: &output)
-        object.member("records_erasable", unchecked == nil && canErase, to: &output)
-        object.name("records", to: &output)
-        output += "[\(records.map(\.json).joined(separator: ","))]".utf8
-        object.member("records_erased", erasedCount, to: &output)
-        object.member("notifications", notificationCount, to: &output)
-        object.name("remaining", to: &output)
-        output += "[\(remaining.joined(separator: ","))]".utf8
+    var json: JSONObject {
+        let isChecked = unchecked == nil
+        return [
+            "records_checked": isChecked, "records_erasable": isChecked && canErase,
+            "records": records.map { RawJSON($0.json) }, "records_erased": erasedCount,
+            "notifications": notificationCount, "remaining": remaining.map { RawJSON($0) },
+        ]
     }
 }

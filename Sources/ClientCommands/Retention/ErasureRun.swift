@@ -37,7 +37,7 @@ package struct ErasureRun {
     }
 
     static func request(_ id: String, _ reason: String) -> HTTPRequest {
-        IdempotentRequest.post("/v1/erasures", [("unique_id", id), ("reason", reason)])
+        IdempotentRequest.post("/v1/erasures", ["unique_id": id, "reason": reason])
     }
 
     /// The unique_ids that are erased or refused.
@@ -72,11 +72,7 @@ package struct ErasureRun {
     }
 
     private mutating func erase(batch: [String]) throws(CommandFailure) {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("unique_ids", batch, to: &body)
-        object.member("reason", reason, to: &body)
-        object.close(to: &body)
+        let body: JSONObject = ["unique_ids": batch, "reason": reason]
         let response: JSONAnswer
         do throws(CommandFailure) {
             response = try send(IdempotentRequest.post("/v1/erasures/batch", body))

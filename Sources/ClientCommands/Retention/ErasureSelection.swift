@@ -45,7 +45,7 @@ struct ErasureSelection {
 
     /// Also makes sure that the gateway matches whole words.
     private static func widen(_ query: String?, _ client: HTTPClient) throws -> String? {
-        let request = IdempotentRequest.post("/v1/erasures/plan", [("q", query ?? "id:*")])
+        let request = IdempotentRequest.post("/v1/erasures/plan", ["q": query ?? "id:*"])
         let plan: JSONAnswer
         do throws(CommandFailure) {
             plan = try JSONAnswer(try client.answer(to: request))
@@ -92,7 +92,7 @@ struct ErasureSelection {
         }
         let time = sent.drop { $0 != ":" }.dropFirst()
         let term = "\(condition.name):\(EventQuery.quote(String(time)))"
-        let request = IdempotentRequest.post("/v1/erasures/plan", [("q", term)])
+        let request = IdempotentRequest.post("/v1/erasures/plan", ["q": term])
         // Older gateways cannot tell. Any other failure recurs when the events are listed.
         guard let plan = try? JSONAnswer(try client.answer(to: request)) else { return filter }
         return plan.optionalText("understood", plan.document.root) ?? filter

@@ -16,11 +16,8 @@ struct HeldMatches {
 
     init(among matches: [String], _ client: HTTPClient) {
         for start in stride(from: 0, to: matches.count, by: Self.batchLimit) {
-            var body: [UInt8] = []
-            var object = JSONObjectWriter(to: &body)
-            object.member("unique_ids", Array(matches[start...].prefix(Self.batchLimit)), to: &body)
-            object.close(to: &body)
-            let request = IdempotentRequest.post("/v1/held-events", body)
+            let batch = Array(matches[start...].prefix(Self.batchLimit))
+            let request = IdempotentRequest.post("/v1/held-events", ["unique_ids": batch])
             guard let response = try? JSONAnswer(try client.answer(to: request)) else {
                 areAllChecked = false
                 return
@@ -43,8 +40,5 @@ struct HeldMatches {
         return (areAllChecked ? "" : unchecked) + (count > ids.count ? Self.closingNote : "")
     }
 
-    func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        object.member("held", ids, to: &output)
-        object.member("holds_checked", areAllChecked, to: &output)
-    }
+    var json: JSONObject { ["held": ids, "holds_checked": areAllChecked] }
 }

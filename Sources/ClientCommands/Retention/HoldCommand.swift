@@ -57,7 +57,7 @@ package enum HoldCommand {
         let id = arguments.positional[0]
         let client = try HTTPClient(arguments)
         _ = try client.answer(
-            to: IdempotentRequest.post("/v1/holds", [("unique_id", id), ("reason", reason)]))
+            to: IdempotentRequest.post("/v1/holds", ["unique_id": id, "reason": reason]))
         StandardStream.output.write(Printable.text("held \(id)") + "\n")
         // An id may be held before its event arrives, so a mistyped one cannot be refused.
         do {

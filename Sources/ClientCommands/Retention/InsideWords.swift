@@ -42,8 +42,5 @@ struct InsideWords {
                     + "--at-most \(max(total - erased, count, 1))") + "\n")
     }
 
-    func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        object.member("inside_words", UInt64(count), to: &output)
-        object.member("records_inside_words", UInt64(records), to: &output)
-    }
+    var json: JSONObject { ["inside_words": count, "records_inside_words": records] }
 }

@@ -47,14 +47,7 @@ struct ListedIDs {
     }
 
     /// The same for `--json`.
-    var json: [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("dry_run", true, to: &output)
-        object.member("unique_ids", ids, to: &output)
-        object.close(to: &output)
-        return output + [0x0A]
-    }
+    var json: [UInt8] { JSONObject(["dry_run": true, "unique_ids": ids]).jsonLine }
 
     /// Returns what is wrong with the unique_id, if anything.
     private mutating func add(_ id: [UInt8]) -> String? {

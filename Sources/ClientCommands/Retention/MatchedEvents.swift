@@ -67,19 +67,13 @@ final class MatchedEvents {
     }
 
     func json(_ quotes: ErasedQuotes, _ holds: HeldMatches, understood: String) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("dry_run", true, to: &output)
-        object.member("understood", understood, to: &output)
-        object.member("unique_ids", ids, to: &output)
-        holds.append(&object, to: &output)
-        if let caution { object.member("caution", caution, to: &output) }
-        object.member("revisions", UInt64(revisions), to: &output)
-        missing.append(in: &object, to: &output)
-        insideWords?.append(&object, to: &output)
-        quotes.append(&object, to: &output)
-        object.close(to: &output)
-        return output + [0x0A]
+        var object: JSONObject = ["dry_run": true, "understood": understood, "unique_ids": ids]
+        object += holds.json
+        object += ["caution": caution, "revisions": revisions]
+        object += missing.json
+        if let insideWords { object += insideWords.json }
+        object += quotes.json
+        return object.jsonLine
     }
 }
 

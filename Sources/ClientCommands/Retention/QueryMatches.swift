@@ -51,7 +51,7 @@ struct QueryMatches {
     {
         do {
             return try client.answer(
-                to: IdempotentRequest.post("/v1/erasures/preview", [("q", query)]),
+                to: IdempotentRequest.post("/v1/erasures/preview", ["q": query]),
                 idleNanoseconds: idleNanoseconds, limit: responseLimit)
         } catch {
             let cause =

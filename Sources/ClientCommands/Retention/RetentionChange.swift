@@ -15,11 +15,7 @@ struct RetentionChange {
             RetentionLines.schedule(policy, seconds: seconds) + RetentionLines.list(periods)
         }
 
-        func append(_ object: inout JSONObjectWriter, to body: inout [UInt8]) {
-            object.member("policy", policy, to: &body)
-            object.member("every_seconds", seconds, to: &body)
-            object.member("periods", periods, to: &body)
-        }
+        var json: JSONObject { ["policy": policy, "every_seconds": seconds, "periods": periods] }
     }
 
     private static let defaultSeconds: UInt64 = 86_400

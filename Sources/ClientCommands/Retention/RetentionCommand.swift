@@ -67,7 +67,7 @@ package enum RetentionCommand {
         let wanted: RetentionChange.Setting = try change.applied(to: current)
         guard arguments.isSet("confirm") else {
             let total: EstimateSum = try CompactionPreview.fetch(
-                target, client, members: wanted.append)
+                target, client, members: wanted.json)
             let before: String = RetentionLines.summary(RetentionSettingView(current))
             StandardStream.output.write(
                 arguments.isSet("json")
@@ -80,11 +80,8 @@ package enum RetentionCommand {
             return .done
         }
         let earlier: [String] = runWarnings(try? ClusterView(asking: client))
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        wanted.append(&object, to: &body)
-        object.member("confirm", true, to: &body)
-        object.close(to: &body)
+        var body = wanted.json
+        body.add("confirm", true)
         let response: [UInt8] = try client.answer(to: IdempotentRequest.post(target, body))
         StandardStream.output.write(
             arguments.isSet("json")

@@ -79,8 +79,7 @@ struct ScriptRequests {
     }
 
     private static func join(_ first: JSONAnswer, _ rows: [String], isComplete: Bool) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
+        var body: JSONObject = [:]
         for name in [
             "as_of", "counts", "time_zone", "days", "other_incidents", "expired", "damaged",
             "may_lack",
@@ -88,14 +87,9 @@ struct ScriptRequests {
             as [StaticString]
         {
             guard let value = first.member(name, first.document.root) else { continue }
-            object.name(name, to: &body)
-            body += first.raw(value).utf8
+            body.add("\(name)", RawJSON(first.raw(value)))
         }
-        object.member("complete", isComplete, to: &body)
-        object.member("total", UInt64(rows.count), to: &body)
-        object.name("scripts", to: &body)
-        body += "[\(rows.joined(separator: ","))]".utf8
-        object.close(to: &body)
-        return body
+        body += ["complete": isComplete, "total": rows.count, "scripts": rows.map { RawJSON($0) }]
+        return body.jsonBytes
     }
 }

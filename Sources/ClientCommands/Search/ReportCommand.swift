@@ -154,32 +154,24 @@ package enum ReportCommand {
     private static func request(
         _ kind: Kind, _ arguments: Arguments
     ) throws -> HTTPRequest {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        if let by = kind.by { object.member("by", by, to: &body) }
-        if let every = kind.every { object.member("every", every, to: &body) }
-        object.member("sort.by", kind.order, to: &body)
         let limit = try arguments.number("limit", in: 1...1_000) ?? 20
-        object.member("page.size", limit, to: &body)
-        if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
         let query: String = try arguments.query() ?? ""
-        if !query.isEmpty { object.member("q", query, to: &body) }
+        var body: JSONObject = [
+            "by": kind.by, "every": kind.every, "sort.by": kind.order, "page.size": limit,
+            "search.term": arguments.value("search"), "q": query.isEmpty ? nil : query,
+        ]
         if kind.every != nil || arguments.value("time-zone") != nil {
-            object.member("time_zone", try arguments.zoneName(), to: &body)
-            object.member("filters_in_time_zone", true, to: &body)
+            body += ["time_zone": try arguments.zoneName(), "filters_in_time_zone": true]
         }
-        if arguments.isSet("skip-damaged") { object.member("skip_damaged", true, to: &body) }
-        if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
-        if arguments.isSet("no-percentiles") { object.member("percentiles", false, to: &body) }
+        if arguments.isSet("skip-damaged") { body.add("skip_damaged", true) }
+        if arguments.isSet("empty-buckets") { body.add("empty_buckets", true) }
+        if arguments.isSet("no-percentiles") { body.add("percentiles", false) }
         let asOf = try arguments.asOf()
-        if let asOf { object.member("as_of", asOf, to: &body) }
         let writtenBy = try arguments.writtenBy()
-        if let writtenBy { object.member("written_by", writtenBy, to: &body) }
-        object.member("filters", try arguments.filters(), to: &body)
-        object.close(to: &body)
+        body += ["as_of": asOf, "written_by": writtenBy, "filters": try arguments.filters()]
         return HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/counts",
-            contentType: "application/json", body: body, hasQuery: !query.isEmpty,
+            contentType: "application/json", body: body.jsonBytes, hasQuery: !query.isEmpty,
             confirmedFlags: (asOf == nil ? [] : ["as-of"])
                 + (writtenBy == nil ? [] : ["written-by"]))
     }

@@ -329,32 +329,14 @@ struct SearchQuery: Equatable, Sendable {
     }
 
     private var body: [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        if let term { object.member("search.term", term, to: &body) }
-        if !query.isEmpty { object.member("q", query, to: &body) }
-        Self.append(attributes, as: "search.attributes", &object, to: &body)
-        Self.append(filters, as: "filters", &object, to: &body)
-        if let asOf { object.member("as_of", asOf, to: &body) }
-        if let writtenBy { object.member("written_by", writtenBy, to: &body) }
-        if includesEarlier { object.member("revisions", "any", to: &body) }
-        if skipsDamage { object.member("skip_damaged", true, to: &body) }
-        if counts { object.member("count", true, to: &body) }
-        object.member("page.size", size, to: &body)
-        if let after { object.member("page.after", after, to: &body) }
-        if let seconds { object.member("page.seconds", seconds, to: &body) }
-        if let sort { object.member("sort.by", sort, to: &body) }
-        object.member("sort.order", order, to: &body)
-        object.close(to: &body)
-        return body
-    }
-
-    private static func append(
-        _ texts: [String], as name: StaticString, _ object: inout JSONObjectWriter,
-        to body: inout [UInt8]
-    ) {
-        guard !texts.isEmpty else { return }
-        object.member(name, texts, to: &body)
+        JSONObject([
+            "search.term": term, "q": query.isEmpty ? nil : query,
+            "search.attributes": attributes.isEmpty ? nil : attributes,
+            "filters": filters.isEmpty ? nil : filters, "as_of": asOf, "written_by": writtenBy,
+            "revisions": includesEarlier ? "any" : nil, "skip_damaged": skipsDamage ? true : nil,
+            "count": counts ? true : nil, "page.size": size, "page.after": after,
+            "page.seconds": seconds, "sort.by": sort, "sort.order": order,
+        ]).jsonBytes
     }
 }
 

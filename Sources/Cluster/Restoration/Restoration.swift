@@ -1,5 +1,6 @@
 package import Bytes
 import Crypto
+import JSON
 import Ledger
 package import Records
 import Replica
@@ -221,7 +222,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
             change: .createToken(genesis.administrator))
         end.append(
             .directory, action: Restored.action, subject: "\(genesis.clusterID.publicName)",
-            details: Array(parent.details(keepsTokens: keepsTokens).utf8), by: author,
+            details: parent.details(keepsTokens: keepsTokens).jsonBytes, by: author,
             notBefore: genesisEntry.header.timestamp, payload: command.append)
     }
 

@@ -1,4 +1,5 @@
 package import Bytes
+import JSON
 import Ledger
 package import Records
 import Replica
@@ -58,26 +59,24 @@ package struct Restored: Equatable, Sendable {
         package var logName: String { clusterID.logName }
 
         /// The details of the event `cluster-restored`, as JSON.
-        func details(keepsTokens: Bool) -> String {
-            let signed: String? = checkpoint.map {
-                "{\"size\":\($0.size),\"root\":\"\(Self.base64($0.hash))\"}"
+        func details(keepsTokens: Bool) -> JSONObject {
+            let signed: JSONObject? = checkpoint.map {
+                ["size": $0.size, "root": Self.base64($0.hash)]
             }
-            let quotedRoot = root.map { "\"\($0)\"" } ?? "null"
-            var members: [String] = [
-                "\"parent_cluster\":\"\(clusterID.publicName)\"", "\"parent_size\":\(size)",
-                "\"parent_state_sha256\":\"\(state)\"", "\"tokens_kept\":\(keepsTokens)",
-                "\"parent_log\":\"\(logName)\"", "\"parent_root\":\(quotedRoot)",
-                "\"parent_checkpoint\":\(signed ?? "null")", "\"dropped_events\":\(droppedEvents)",
+            var details: JSONObject = [
+                "parent_cluster": "\(clusterID.publicName)", "parent_size": size.value,
+                "parent_state_sha256": "\(state)", "tokens_kept": keepsTokens,
+                "parent_log": logName, "parent_root": root.orNull,
+                "parent_checkpoint": signed.orNull, "dropped_events": droppedEvents,
             ]
             if !loss.isEmpty || loss.mayIncludeCommands {
-                let firstLostHash = loss.firstLostHash.map { "\($0)" } ?? "null"
-                members += [
-                    "\"lost_events\":\(loss.eventCount)", "\"loss_is_exact\":\(loss.isExact)",
-                    "\"commands_may_be_lost\":\(loss.mayIncludeCommands)",
-                    "\"hashes_lost_from\":\(firstLostHash)",
+                details += [
+                    "lost_events": loss.eventCount, "loss_is_exact": loss.isExact,
+                    "commands_may_be_lost": loss.mayIncludeCommands,
+                    "hashes_lost_from": loss.firstLostHash.map(\.value).orNull,
                 ]
             }
-            return "{" + members.joined(separator: ",") + "}"
+            return details
         }
 
         private static func base64(_ digest: Digest) -> String {

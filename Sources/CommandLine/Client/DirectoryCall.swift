@@ -1,5 +1,3 @@
-import Bytes
-import Crypto
 package import JSON
 import Linux
 
@@ -7,14 +5,10 @@ import Linux
 package enum DirectoryCall {
     /// One request. Named by a random key, so that a repeated one is carried out once.
     package static func call(
-        _ resource: String, _ action: String, _ body: [UInt8], _ arguments: Arguments
+        _ resource: String, _ action: String, _ body: JSONObject, _ arguments: Arguments
     ) throws -> JSONAnswer {
         let client = try HTTPClient(arguments)
-        let key = Hex.encode(RandomBytes.make(count: 16))
-        let request = HTTPRequest(
-            method: "POST", target: "/api/v1/\(resource)/\(action)",
-            contentType: "application/json", body: body,
-            headers: [(name: "Idempotency-Key", value: key)])
+        let request = IdempotentRequest.post("/api/v1/\(resource)/\(action)", body)
         return try JSONAnswer(try client.answer(to: request))
     }
 
@@ -34,14 +28,10 @@ package enum DirectoryCall {
         var after: String?
         var watch = PageWatch()
         repeat {
-            var body: [UInt8] = []
-            var object = JSONObjectWriter(to: &body)
-            object.member("page.size", UInt64(1_000), to: &body)
-            if let after { object.member("page.after", after, to: &body) }
-            if let term { object.member("search.term", term, to: &body) }
-            if let application { object.member("application", application, to: &body) }
-            if !filters.isEmpty { object.member("filters", filters, to: &body) }
-            object.close(to: &body)
+            let body: JSONObject = [
+                "page.size": 1_000, "page.after": after, "search.term": term,
+                "application": application, "filters": filters.isEmpty ? nil : filters,
+            ]
             let answer = try call(resource, "index", body, arguments)
             let data = try data(answer)
             try show(answer, answer.elements("results", data))

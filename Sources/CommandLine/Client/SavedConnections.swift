@@ -74,17 +74,10 @@ package enum SavedConnections {
     }
 
     static func encoded(_ connections: [SavedConnection]) -> [UInt8] {
-        var output: [UInt8] = []
-        for connection in connections {
-            var object = JSONObjectWriter(to: &output)
-            object.member("name", connection.name, to: &output)
-            object.member("to", connection.to, to: &output)
-            object.member("token", connection.token, to: &output)
-            if let authority = connection.authority { object.member("ca", authority, to: &output) }
-            object.close(to: &output)
-            output.append(0x0A)
+        connections.flatMap {
+            JSONObject(["name": $0.name, "to": $0.to, "token": $0.token, "ca": $0.authority])
+                .jsonLine
         }
-        return output
     }
 
     package static func save(_ connections: [SavedConnection]) throws {

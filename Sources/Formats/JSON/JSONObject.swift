@@ -12,6 +12,9 @@ extension JSONValue {
     }
 
     package var jsonText: String { String(decoding: jsonBytes, as: UTF8.self) }
+
+    /// `jsonBytes` and a line feed.
+    package var jsonLine: [UInt8] { jsonBytes + [0x0A] }
 }
 
 /// A JSON object, written as a dictionary literal. Members keep their order, and those that are nil
@@ -26,6 +29,8 @@ package struct JSONObject: JSONValue, ExpressibleByDictionaryLiteral, Sendable {
 
     /// Names the type of a literal that is nested in another.
     package init(_ literal: JSONObject) { self = literal }
+
+    package var isEmpty: Bool { members.isEmpty }
 
     /// Adds a member at the end, unless `value` is nil.
     package mutating func add(_ name: String, _ value: (any JSONValue)?) {

@@ -30,19 +30,17 @@ package struct DroppedEvents: Equatable, Sendable {
         ranges[ranges.count - 1] = last.lowerBound...max(last.upperBound, range.upperBound)
     }
 
-    /// Appends the members `events_dropped` and `dropped_sequences`.
+    /// The members `events_dropped` and `dropped_sequences`.
+    package var json: JSONObject { ["events_dropped": count, "dropped_sequences": sequences] }
+
+    private var sequences: [JSONObject] {
+        ranges.map { ["first": $0.lowerBound.value, "last": $0.upperBound.value] }
+    }
+
     package func append(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
         object.member("events_dropped", count, to: &output)
         object.name("dropped_sequences", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for range in ranges {
-            array.element(to: &output)
-            var element = JSONObjectWriter(to: &output)
-            element.member("first", range.lowerBound.value, to: &output)
-            element.member("last", range.upperBound.value, to: &output)
-            element.close(to: &output)
-        }
-        array.close(to: &output)
+        sequences.appendJSON(to: &output)
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {

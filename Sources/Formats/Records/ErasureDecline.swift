@@ -26,13 +26,8 @@ package struct ErasureDecline: Equatable, Sendable {
     }
 
     package var details: [UInt8] {
-        var json: [UInt8] = []
-        var object = JSONObjectWriter(to: &json)
-        object.member("without_erasures", true, to: &json)
-        object.member("clusters", clusters, to: &json)
-        object.member("recorded_until", RFC3339.text(end), to: &json)
-        object.close(to: &json)
-        return json
+        JSONObject(["without_erasures": true, "clusters": clusters, "recorded_until": end])
+            .jsonBytes
     }
 
     package func covers(erasureIn cluster: Identifier, at time: Timestamp) -> Bool {

@@ -50,17 +50,13 @@ package struct RecoveryRecord: Equatable, Sendable {
 
     /// The event's details, which are also the body of the request that records it.
     package var details: [UInt8] {
-        var json: [UInt8] = []
-        var object = JSONObjectWriter(to: &json)
-        object.member("from", sequences.lowerBound.value, to: &json)
-        object.member("until", sequences.upperBound.value, to: &json)
-        object.member("recorded_until", RFC3339.text(historyEnd), to: &json)
-        object.member("without_erasures", skipsErasures, to: &json)
-        object.member("clusters", Array(clusters.prefix(Self.listLimit)), to: &json)
         let counts = writers.prefix(Self.listLimit).map { "\($0.id):\($0.revisions)" }
-        object.member("writers", counts, to: &json)
-        object.member("open_runs", openRuns.prefix(Self.listLimit).map { "\($0)" }, to: &json)
-        object.close(to: &json)
-        return json
+        let runs = openRuns.prefix(Self.listLimit).map { "\($0)" }
+        return JSONObject([
+            "from": sequences.lowerBound.value, "until": sequences.upperBound.value,
+            "recorded_until": historyEnd, "without_erasures": skipsErasures,
+            "clusters": Array(clusters.prefix(Self.listLimit)), "writers": counts,
+            "open_runs": runs,
+        ]).jsonBytes
     }
 }

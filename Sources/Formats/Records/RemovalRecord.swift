@@ -73,45 +73,24 @@ package struct RemovalRecord: Equatable, Sendable {
     }
 
     private var details: [UInt8] {
-        var text: [UInt8] = []
-        var object = JSONObjectWriter(to: &text)
-        object.member("cause", cause, to: &text)
-        object.member("cut", cut.value, to: &text)
-        if let timeBound { object.member("time_bound", RFC3339.text(timeBound), to: &text) }
+        var object: JSONObject = ["cause": cause, "cut": cut.value, "time_bound": timeBound]
         if let applicationBound {
-            object.member("application_bound", RFC3339.text(applicationBound), to: &text)
-            object.name("applications", to: &text)
-            var bounds = JSONObjectWriter(to: &text)
-            for application in applications {
-                bounds.name(application.slug, to: &text)
-                JSONWriter.append(RFC3339.text(application.timeBound), to: &text)
-            }
-            bounds.close(to: &text)
+            var bounds: JSONObject = [:]
+            for application in applications { bounds.add(application.slug, application.timeBound) }
+            object += ["application_bound": applicationBound, "applications": bounds]
         }
-        dropped?.append(in: &object, to: &text)
-        if isBaselineComplete { object.member("baseline", "complete", to: &text) }
-        if let restart { object.member("restart", restart.rawValue, to: &text) }
-        if !readers.groups.isEmpty {
-            object.name("readers", to: &text)
-            readers.appendJSON(to: &text)
+        if let dropped { object += dropped.json }
+        let rows: [JSONObject] = ranges.map {
+            [
+                "first": $0.first.value, "count": $0.count, "compacted": $0.compacted.description,
+                "erased": $0.erased.description, "expired": $0.expired?.description,
+            ]
         }
-        object.name("ranges", to: &text)
-        var array = JSONArrayWriter(to: &text)
-        for range in ranges {
-            array.element(to: &text)
-            var element = JSONObjectWriter(to: &text)
-            element.member("first", range.first.value, to: &text)
-            element.member("count", range.count, to: &text)
-            element.member("compacted", range.compacted.description, to: &text)
-            element.member("erased", range.erased.description, to: &text)
-            if let expired = range.expired {
-                element.member("expired", expired.description, to: &text)
-            }
-            element.close(to: &text)
-        }
-        array.close(to: &text)
-        object.close(to: &text)
-        return text
+        object += [
+            "baseline": isBaselineComplete ? "complete" : nil, "restart": restart?.rawValue,
+            "readers": readers.groups.isEmpty ? nil : readers.json, "ranges": rows,
+        ]
+        return object.jsonBytes
     }
 
     // MARK: - Reading

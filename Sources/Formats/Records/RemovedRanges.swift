@@ -93,28 +93,18 @@ package struct RemovedRanges: Equatable, Sendable {
 
     // MARK: - In a removal record
 
-    /// Appends the JSON array. Lengths take a quarter of the room that sequences would.
-    func appendJSON(to text: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &text)
-        for group in groups {
-            array.element(to: &text)
-            var object = JSONObjectWriter(to: &text)
-            switch group.audience {
-            case .all: break
-            case .application(let slug):
-                object.member("application", String(decoding: slug, as: UTF8.self), to: &text)
-            case .owner(let number): object.member("owner", UInt64(number), to: &text)
-            }
-            object.name("lengths", to: &text)
-            var lengths = JSONArrayWriter(to: &text)
-            for length in Self.lengths(of: group.ranges) {
-                lengths.element(to: &text)
-                JSONWriter.append(length, to: &text)
-            }
-            lengths.close(to: &text)
-            object.close(to: &text)
+    /// The JSON array. Lengths take a quarter of the room that sequences would.
+    var json: [JSONObject] {
+        groups.map { group in
+            var object: JSONObject =
+                switch group.audience {
+                case .all: [:]
+                case .application(let slug): ["application": String(decoding: slug, as: UTF8.self)]
+                case .owner(let number): ["owner": UInt64(number)]
+                }
+            object.add("lengths", Self.lengths(of: group.ranges))
+            return object
         }
-        array.close(to: &text)
     }
 
     /// The lengths of gaps and ranges in turn, from sequence 0.

@@ -162,36 +162,27 @@ package struct EventExport: Sendable {
         guard hasClosingRow || format == .json else { return }
         switch format {
         case .csv: sheet.append(line: Array(summary.utf8), to: &output)
-        case .ndjson:
-            JSONWriter.appendRaw("{\"export\":", to: &output)
-            appendTotals(to: &output)
-            JSONWriter.appendRaw("}\n", to: &output)
-        case .json:
-            JSONWriter.appendRaw("\n],\"export\":", to: &output)
-            appendTotals(to: &output)
-            JSONWriter.appendRaw("}\n", to: &output)
+        case .ndjson: output += JSONObject(["export": totals]).jsonLine
+        case .json: output += "\n],\"export\":\(totals.jsonText)}\n".utf8
         }
     }
 
-    private func appendTotals(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("rows", rowCount, to: &output)
+    private var totals: JSONObject {
+        var object: JSONObject = ["rows": rowCount]
         if let firstSequence, let lastSequence {
-            object.member("first_sequence", firstSequence, to: &output)
-            object.member("last_sequence", lastSequence, to: &output)
+            object += ["first_sequence": firstSequence, "last_sequence": lastSequence]
         }
         if case .counted(let leftOut) = removals {
-            object.name("left_out", to: &output)
-            leftOut.append(to: &output)
-            if !countsErasures { object.member("erasures_counted", false, to: &output) }
-            leftOut.horizon?.append(leftOut.missing, in: &object, to: &output)
-            leftOut.missing.append(in: &object, to: &output)
+            object += [
+                "left_out": leftOut.json, "erasures_counted": countsErasures ? nil : false,
+                "expired": leftOut.horizon?.json(leftOut.missing),
+            ]
+            object += leftOut.missing.json
         }
         if let query, !query.text.isEmpty {
-            object.member("query", query.text, to: &output)
-            object.member("query_time", RFC3339.text(query.time), to: &output)
+            object += ["query": query.text, "query_time": query.time]
         }
-        object.close(to: &output)
+        return object
     }
 
     /// A human-readable summary of the file's contents.

@@ -54,12 +54,8 @@ package struct LeftOut: Equatable, Sendable {
             inPeriod: response.text("in_period", expired))
     }
 
-    package func append(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("compacted", compacted, to: &output)
-        object.member("erased", erased, to: &output)
-        if expired > 0 { object.member("expired", expired, to: &output) }
-        object.close(to: &output)
+    package var json: JSONObject {
+        ["compacted": compacted, "erased": erased, "expired": expired > 0 ? expired : nil]
     }
 }
 
@@ -70,7 +66,15 @@ extension ExpiryHorizon {
             + "may have expired or been dropped as damaged"
     }
 
-    /// Appends the member `expired`. `missing`: the read's reasons.
+    /// The value of the member `expired`. `missing`: the read's reasons.
+    package func json(_ missing: MissingEvents = .expired) -> JSONObject {
+        [
+            "before_sequence": before.value, "recorded_through": recordedThrough,
+            "in_period": missing.contains(.expired) ? nil : false,
+        ]
+    }
+
+    /// Appends the member `expired`.
     package func append(
         _ missing: MissingEvents = .expired, in object: inout JSONObjectWriter,
         to output: inout [UInt8]
@@ -80,10 +84,6 @@ extension ExpiryHorizon {
     }
 
     package func append(_ missing: MissingEvents = .expired, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("before_sequence", before.value, to: &output)
-        object.member("recorded_through", RFC3339.text(recordedThrough), to: &output)
-        if !missing.contains(.expired) { object.member("in_period", false, to: &output) }
-        object.close(to: &output)
+        json(missing).appendJSON(to: &output)
     }
 }

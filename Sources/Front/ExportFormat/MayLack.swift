@@ -52,7 +52,9 @@ extension MissingEvents {
         return isEmpty ? [] : [(name, names.joined(separator: ", "))]
     }
 
-    /// Appends the member, unless there is no reason.
+    /// The member, unless there is no reason.
+    package var json: JSONObject { ["may_lack": isEmpty ? nil : names] }
+
     package func append(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
         if !isEmpty { object.member("may_lack", names, to: &output) }
     }

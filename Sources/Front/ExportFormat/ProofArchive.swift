@@ -232,24 +232,14 @@ package struct ProofArchive: Sendable {
     }
 
     private var manifest: [UInt8] {
-        var bytes: [UInt8] = []
-        var object = JSONObjectWriter(to: &bytes)
-        object.member("made_at", RFC3339.text(origin.madeAt), to: &bytes)
-        object.member("made_by", origin.madeBy, to: &bytes)
-        object.member("version", origin.version, to: &bytes)
-        object.name("request", to: &bytes)
-        bytes += origin.request
-        object.member("events", eventCount, to: &bytes)
-        object.name("left_out", to: &bytes)
-        var counts = JSONObjectWriter(to: &bytes)
+        var counts: JSONObject = [:]
         for reason in EvidenceRow.Reason.listed(for: leftOut) {
-            counts.name(reason.rawValue, to: &bytes)
-            JSONWriter.append(leftOut[reason] ?? 0, to: &bytes)
+            counts.add(reason.rawValue, leftOut[reason] ?? 0)
         }
-        counts.close(to: &bytes)
-        object.member("parts", UInt64(partCount), to: &bytes)
-        if isComplete { object.member("complete", true, to: &bytes) }
-        object.close(to: &bytes)
-        return bytes + [0x0A]
+        return JSONObject([
+            "made_at": origin.madeAt, "made_by": origin.madeBy, "version": origin.version,
+            "request": RawJSON(origin.request), "events": eventCount, "left_out": counts,
+            "parts": partCount, "complete": isComplete ? true : nil,
+        ]).jsonLine
     }
 }

@@ -86,21 +86,15 @@ package struct RemovalProofs: Sendable {
             hash.append(to: &bytes)
             return Base64.encode(bytes)
         }
-        var lines: [UInt8] = record.line
-        var inclusion = JSONObjectWriter(to: &lines)
-        inclusion.member("inclusion", path, to: &lines)
-        inclusion.close(to: &lines)
-        lines.append(0x0A)
+        var lines: [UInt8] = record.line + JSONObject(["inclusion": path]).jsonLine
         for range in record.ranges.sorted(by: { $0.lowerBound < $1.lowerBound }) {
-            var object = JSONObjectWriter(to: &lines)
-            object.member("first", range.lowerBound.value, to: &lines)
-            object.member("compacted", Base64.encode(compacted.bitmap(of: range)), to: &lines)
-            object.member("erased", Base64.encode(erased.bitmap(of: range)), to: &lines)
-            if let bitmap = expiredBitmap(of: range) {
-                object.member("expired", Base64.encode(bitmap), to: &lines)
-            }
-            object.close(to: &lines)
-            lines.append(0x0A)
+            let object: JSONObject = [
+                "first": range.lowerBound.value,
+                "compacted": Base64.encode(compacted.bitmap(of: range)),
+                "erased": Base64.encode(erased.bitmap(of: range)),
+                "expired": expiredBitmap(of: range).map { Base64.encode($0) },
+            ]
+            lines += object.jsonLine
         }
         return lines
     }

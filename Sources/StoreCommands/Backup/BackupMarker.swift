@@ -57,20 +57,15 @@ package struct BackupMarker: Equatable, Sendable {
     }
 
     var encoded: [UInt8] {
-        var bytes: [UInt8] = []
-        var object = JSONObjectWriter(to: &bytes)
-        object.member("format", UInt64(1), to: &bytes)
-        object.member("cluster_id", "\(clusterID)", to: &bytes)
-        object.member("created_at", createdAt, to: &bytes)
-        object.member("last_index", lastIndex, to: &bytes)
-        object.member("next_sequence", nextSequence, to: &bytes)
+        var object: JSONObject = [
+            "format": 1, "cluster_id": "\(clusterID)", "created_at": createdAt,
+            "last_index": lastIndex, "next_sequence": nextSequence,
+        ]
         if let began = series.beganAt {
-            object.member("series", UInt64(series.number), to: &bytes)
-            object.member("series_began_at", RFC3339.text(began), to: &bytes)
+            object += ["series": series.number, "series_began_at": began]
         }
-        if isService { object.member("service", true, to: &bytes) }
-        object.close(to: &bytes)
-        return bytes + [0x0A]
+        if isService { object.add("service", true) }
+        return object.jsonLine
     }
 
     /// `createdAt` in seconds since 1970.

@@ -100,22 +100,18 @@ struct BackupRecorder: Sendable {
     }
 
     private func request(_ outcome: Outcome) -> HTTPRequest {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("destination", destination, to: &body)
-        object.member("kind", "\(trigger)", to: &body)
+        var body: JSONObject = ["destination": destination, "kind": "\(trigger)"]
         switch outcome {
         case .succeeded(let nextSequence, let isVerified, let isUploaded, let isOnServerDisk):
-            object.member("sequence", max(nextSequence, 1) - 1, to: &body)
-            object.member("verified", isVerified, to: &body)
-            object.member("uploaded", isUploaded, to: &body)
-            object.member("same_disk", isOnServerDisk, to: &body)
-            if let keep = arguments.value("keep") { object.member("keep", keep, to: &body) }
-        case .failed(let reason): object.member("reason", Self.line(reason), to: &body)
+            let sequence: UInt64 = max(nextSequence, 1) - 1
+            body += [
+                "sequence": sequence, "verified": isVerified, "uploaded": isUploaded,
+                "same_disk": isOnServerDisk, "keep": arguments.value("keep"),
+            ]
+        case .failed(let reason): body.add("reason", Self.line(reason))
         }
-        object.close(to: &body)
         return HTTPRequest(
             method: "POST", target: "/v1/cluster/backups", contentType: "application/json",
-            body: body, headers: [("Idempotency-Key", "\(RandomBytes.makeSeed())")])
+            body: body.jsonBytes, headers: [("Idempotency-Key", "\(RandomBytes.makeSeed())")])
     }
 }

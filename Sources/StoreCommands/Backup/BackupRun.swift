@@ -260,30 +260,21 @@ extension BackupRun.Result {
     }
 
     var json: [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("cluster_id", "\(marker.clusterID)", to: &output)
-        object.member("next_sequence", marker.nextSequence, to: &output)
-        object.member("last_index", marker.lastIndex, to: &output)
-        object.member("segments_copied", UInt64(copied.segments), to: &output)
-        object.member("bytes_copied", UInt64(copied.bytes), to: &output)
-        object.member("segments_kept", UInt64(copied.kept), to: &output)
-        object.member("segments_removed", UInt64(copied.removed), to: &output)
-        if needsTargetKey { object.member("needs_target_key", true, to: &output) }
-        if let repaired { object.member("repaired", repaired, to: &output) }
-        if !copied.refusedNodes.isEmpty {
-            object.member(
-                "nodes_refused", Set(copied.refusedNodes).sorted().map { "\($0)" }, to: &output)
-        }
-        if isUploaded { object.member("uploaded", true, to: &output) }
+        let refusedNodes: [String] = Set(copied.refusedNodes).sorted().map { "\($0)" }
+        var object: JSONObject = [
+            "cluster_id": "\(marker.clusterID)", "next_sequence": marker.nextSequence,
+            "last_index": marker.lastIndex, "segments_copied": copied.segments,
+            "bytes_copied": copied.bytes, "segments_kept": copied.kept,
+            "segments_removed": copied.removed, "needs_target_key": needsTargetKey ? true : nil,
+            "repaired": repaired, "nodes_refused": refusedNodes.isEmpty ? nil : refusedNodes,
+            "uploaded": isUploaded ? true : nil,
+        ]
         if let generation {
-            object.member("series", UInt64(marker.series.number), to: &output)
-            object.member("backup", generation, to: &output)
-            object.member("backups_kept", UInt64(generations), to: &output)
-            object.member("backups_removed", UInt64(removedGenerations), to: &output)
-            object.member("backups_held_back", UInt64(heldGenerations), to: &output)
+            object += [
+                "series": marker.series.number, "backup": generation, "backups_kept": generations,
+                "backups_removed": removedGenerations, "backups_held_back": heldGenerations,
+            ]
         }
-        object.close(to: &output)
-        return output + [0x0A]
+        return object.jsonLine
     }
 }

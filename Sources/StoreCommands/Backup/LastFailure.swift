@@ -35,14 +35,12 @@ struct LastFailure {
         guard BackupMarker(in: directory) != nil || !Generations.list(directory).isEmpty else {
             return
         }
-        var bytes: [UInt8] = []
-        var object = JSONObjectWriter(to: &bytes)
-        object.member("time", RFC3339.text(Timestamp.now), to: &bytes)
-        object.member("reason", String(reason.prefix(reasonLimit)), to: &bytes)
-        object.close(to: &bytes)
+        let failure: JSONObject = [
+            "time": Timestamp.now, "reason": String(reason.prefix(reasonLimit)),
+        ]
         let disk = try DirectoryDisk(path: directory)
         do throws(DiskError) {
-            try disk.replace(name, with: bytes + [0x0A])
+            try disk.replace(name, with: failure.jsonLine)
         } catch {
             guard error.code == DiskError.noSpace else { throw error }
             // An empty file needs no block.

@@ -87,16 +87,10 @@ struct DoctorReport: Sendable {
     }
 
     var json: [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
         let state = !serves ? "not-serving" : findings.isEmpty ? "well" : "to-do"
-        object.member("state", state, to: &output)
-        object.member("looked_at", lookedAt, to: &output)
-        object.member("not_seen", unseen, to: &output)
-        object.member("warnings", warnings, to: &output)
-        object.name("findings", to: &output)
-        findings.appendJSON(to: &output)
-        object.close(to: &output)
-        return output + [0x0A]
+        return JSONObject([
+            "state": state, "looked_at": lookedAt, "not_seen": unseen, "warnings": warnings,
+            "findings": findings.map { RawJSON($0.json) },
+        ]).jsonLine
     }
 }

@@ -76,32 +76,13 @@ enum StopCheck {
     }
 
     private static func json(_ assessment: StopAssessment) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("node", assessment.target, to: &output)
-        object.member("can_stop", assessment.verdict == .yes, to: &output)
-        object.member("verdict", assessment.verdict.rawValue, to: &output)
-        object.name("remaining_voters", to: &output)
-        var voters = JSONArrayWriter(to: &output)
-        for id in assessment.remaining {
-            voters.element(to: &output)
-            JSONWriter.append(id, to: &output)
+        let reasons: [JSONObject] = assessment.reasons.map {
+            ["reason": $0.name, "node": $0.node, "message": $0.text]
         }
-        voters.close(to: &output)
-        object.name("reasons", to: &output)
-        var reasons = JSONArrayWriter(to: &output)
-        for reason in assessment.reasons {
-            reasons.element(to: &output)
-            var row = JSONObjectWriter(to: &output)
-            row.member("reason", reason.name, to: &output)
-            if let node = reason.node { row.member("node", node, to: &output) }
-            row.member("message", reason.text, to: &output)
-            row.close(to: &output)
-        }
-        reasons.close(to: &output)
-        object.member("notes", assessment.notes, to: &output)
-        object.member("warnings", assessment.warnings, to: &output)
-        object.close(to: &output)
-        return output + [0x0A]
+        return JSONObject([
+            "node": assessment.target, "can_stop": assessment.verdict == .yes,
+            "verdict": assessment.verdict.rawValue, "remaining_voters": assessment.remaining,
+            "reasons": reasons, "notes": assessment.notes, "warnings": assessment.warnings,
+        ]).jsonLine
     }
 }

@@ -1,6 +1,6 @@
 import Bytes
 import CommandLine
-import JSON
+package import JSON
 import Records
 package import Restoration
 
@@ -136,16 +136,12 @@ package struct DifferenceSummary {
     }
 
     /// `command` recovers all stores.
-    package func appendJSON(command: String, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("path", path, to: &output)
-        object.member("revisions", counts.revisions, to: &output)
-        object.member("erasures", counts.erasures, to: &output)
-        object.member("holds", counts.holds, to: &output)
-        object.member("revocations", counts.revocations, to: &output)
-        object.member("not_recoverable", manual + changes, to: &output)
-        object.member("command", hasRecoverable ? command : "", to: &output)
-        object.close(to: &output)
+    package func json(command: String) -> JSONObject {
+        [
+            "path": path, "revisions": counts.revisions, "erasures": counts.erasures,
+            "holds": counts.holds, "revocations": counts.revocations,
+            "not_recoverable": manual + changes, "command": hasRecoverable ? command : "",
+        ]
     }
 }
 

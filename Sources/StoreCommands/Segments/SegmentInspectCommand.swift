@@ -195,52 +195,44 @@ struct SegmentView {
     }
 
     func json(prefix: String) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("file", prefix + file.name, to: &output)
-        object.member("region", file.isArchived ? "archive" : "tail", to: &output)
-        object.member("generation", UInt64(file.generation), to: &output)
-        object.member("bytes", UInt64(byteCount), to: &output)
+        var object: JSONObject = [
+            "file": prefix + file.name, "region": file.isArchived ? "archive" : "tail",
+            "generation": file.generation, "bytes": byteCount,
+        ]
         if let header {
-            object.member("cluster_id", "\(header.clusterID)", to: &output)
-            object.member("first_index", header.firstIndex.value, to: &output)
-            object.member("first_sequence", header.firstSequence.value, to: &output)
-            object.member("previous_term", header.previousTerm.value, to: &output)
-            object.member(
-                "previous_checksum", HexText.text(header.previousChecksum), to: &output)
-            if let compaction = header.compaction {
-                object.member("cut", compaction.cut.value, to: &output)
-                object.member("compaction", compaction.compaction.value, to: &output)
-                object.member("seal_checksum", HexText.text(compaction.sealChecksum), to: &output)
-                if compaction.hasExpiry {
-                    object.member("merged_segments", UInt64(compaction.sealCount), to: &output)
-                }
-            }
+            object += [
+                "cluster_id": "\(header.clusterID)", "first_index": header.firstIndex.value,
+                "first_sequence": header.firstSequence.value,
+                "previous_term": header.previousTerm.value,
+                "previous_checksum": HexText.text(header.previousChecksum),
+            ]
+        }
+        if let compaction = header?.compaction {
+            object += [
+                "cut": compaction.cut.value, "compaction": compaction.compaction.value,
+                "seal_checksum": HexText.text(compaction.sealChecksum),
+                "merged_segments": compaction.hasExpiry ? compaction.sealCount : nil,
+            ]
         }
         if let last = entries.last?.header {
-            object.member("last_index", last.index.value, to: &output)
-            object.member("next_sequence", last.nextSequence.value, to: &output)
-            object.member("sealed", last.kind == .seal, to: &output)
+            object += [
+                "last_index": last.index.value, "next_sequence": last.nextSequence.value,
+                "sealed": last.kind == .seal,
+            ]
         }
-        object.name("entries", to: &output)
-        var kinds = JSONObjectWriter(to: &output)
-        for (kind, count) in self.kinds { kinds.member(kind.name, UInt64(count), to: &output) }
-        kinds.close(to: &output)
+        var counts: JSONObject = [:]
+        for (kind, count) in kinds { counts.add("\(kind.name)", count) }
+        object.add("entries", counts)
         if let usage {
-            object.member("records", UInt64(usage.records), to: &output)
-            object.member("stubs", UInt64(usage.stubs), to: &output)
-            object.member("erased_stubs", UInt64(usage.erasedStubs), to: &output)
-            if usage.expiredEvents > 0 {
-                object.member("expired_events", UInt64(usage.expiredEvents), to: &output)
-            }
+            object += [
+                "records": usage.records, "stubs": usage.stubs, "erased_stubs": usage.erasedStubs,
+                "expired_events": usage.expiredEvents > 0 ? usage.expiredEvents : nil,
+            ]
         }
-        object.member("sha256", "\(sha256)", to: &output)
-        object.member("digest", "\(root)", to: &output)
-        object.name("damage", to: &output)
-        SegmentVerifyCommand.append(damage, to: &output)
-        object.close(to: &output)
-        output.append(UInt8(ascii: "\n"))
-        return output
+        object += [
+            "sha256": "\(sha256)", "digest": "\(root)", "damage": SegmentVerifyCommand.json(damage),
+        ]
+        return object.jsonLine
     }
 
     func entriesText() -> String {
@@ -264,25 +256,15 @@ struct SegmentView {
 
     /// One entry a line.
     func entriesJSON() -> [UInt8] {
-        var output: [UInt8] = []
-        for row in entries {
+        entries.flatMap { row -> [UInt8] in
             let header = row.header
-            var time: [UInt8] = []
-            RFC3339.append(header.timestamp, to: &time)
-            var object = JSONObjectWriter(to: &output)
-            object.member("offset", UInt64(row.offset), to: &output)
-            object.member("index", header.index.value, to: &output)
-            object.member("term", header.term.value, to: &output)
-            object.member("kind", header.kind.text, to: &output)
-            object.member("time", String(decoding: time, as: UTF8.self), to: &output)
-            object.member("bytes", UInt64(header.byteCount), to: &output)
-            object.member("first_sequence", header.firstSequence.value, to: &output)
-            object.member("records", UInt64(header.recordCount), to: &output)
-            object.member("checksum", HexText.text(header.checksum), to: &output)
-            object.close(to: &output)
-            output.append(UInt8(ascii: "\n"))
+            return JSONObject([
+                "offset": row.offset, "index": header.index.value, "term": header.term.value,
+                "kind": header.kind.text, "time": header.timestamp, "bytes": header.byteCount,
+                "first_sequence": header.firstSequence.value, "records": header.recordCount,
+                "checksum": HexText.text(header.checksum),
+            ]).jsonLine
         }
-        return output
     }
 }
 

@@ -53,40 +53,21 @@ package enum SegmentListCommand {
 
     /// One object a line in one array, by first sequence.
     static func json(_ listing: SegmentListing, prefix: String) -> [UInt8] {
-        var output: [UInt8] = []
-        var array = JSONArrayWriter(to: &output)
-        for row in listing.rows {
-            array.element(to: &output)
-            output.append(UInt8(ascii: "\n"))
-            append(row, prefix: prefix, to: &output)
-        }
-        if !listing.rows.isEmpty { output.append(UInt8(ascii: "\n")) }
-        array.close(to: &output)
-        output.append(UInt8(ascii: "\n"))
-        return output
+        let lines = listing.rows.map { json($0, prefix: prefix).jsonText }
+        return Array((lines.isEmpty ? "[]\n" : "[\n\(lines.joined(separator: ",\n"))\n]\n").utf8)
     }
 
-    static func append(_ row: SegmentRow, prefix: String, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("file", prefix + row.file.name, to: &output)
-        object.member("region", region(row), to: &output)
-        object.member("generation", UInt64(row.file.generation), to: &output)
-        object.member("first_sequence", row.firstSequence.value, to: &output)
-        object.name("last_sequence", to: &output)
-        if row.nextSequence > row.firstSequence {
-            JSONWriter.append(row.nextSequence.value - 1, to: &output)
-        } else {
-            JSONWriter.appendNull(to: &output)
-        }
-        object.member("bytes", UInt64(row.byteCount), to: &output)
-        object.member("live_bytes", UInt64(row.usage.liveBytes), to: &output)
-        object.member("superseded_bytes", UInt64(row.usage.supersededBytes), to: &output)
-        object.member("erased_bytes", UInt64(row.usage.erasedBytes), to: &output)
-        if row.usage.expiredEvents > 0 {
-            object.member("expired_events", UInt64(row.usage.expiredEvents), to: &output)
-        }
-        object.member("sha256", "\(row.sha256)", to: &output)
-        object.close(to: &output)
+    private static func json(_ row: SegmentRow, prefix: String) -> JSONObject {
+        let last: UInt64? = row.nextSequence > row.firstSequence ? row.nextSequence.value - 1 : nil
+        let usage = row.usage
+        return [
+            "file": prefix + row.file.name, "region": region(row),
+            "generation": row.file.generation, "first_sequence": row.firstSequence.value,
+            "last_sequence": last.orNull, "bytes": row.byteCount, "live_bytes": usage.liveBytes,
+            "superseded_bytes": usage.supersededBytes, "erased_bytes": usage.erasedBytes,
+            "expired_events": usage.expiredEvents > 0 ? usage.expiredEvents : nil,
+            "sha256": "\(row.sha256)",
+        ]
     }
 
     static func region(_ row: SegmentRow) -> String { row.file.isArchived ? "archive" : "tail" }

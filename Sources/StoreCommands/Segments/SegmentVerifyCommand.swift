@@ -67,31 +67,17 @@ package enum SegmentVerifyCommand {
     }
 
     static func json(_ report: FileReport, prefix: String) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("file", prefix + report.file, to: &output)
-        object.member("bytes", UInt64(report.byteCount), to: &output)
-        object.member("ok", report.damage.isEmpty, to: &output)
-        object.member("contents", report.contents, to: &output)
-        object.name("damage", to: &output)
-        append(report.damage, to: &output)
-        object.close(to: &output)
-        output.append(UInt8(ascii: "\n"))
-        return output
+        JSONObject([
+            "file": prefix + report.file, "bytes": report.byteCount, "ok": report.damage.isEmpty,
+            "contents": report.contents, "damage": json(report.damage),
+        ]).jsonLine
     }
 
     /// `from` to before `to`.
-    static func append(_ damage: [Damage], to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for damage in damage {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            object.member("from", UInt64(damage.range.lowerBound), to: &output)
-            object.member("to", UInt64(damage.range.upperBound), to: &output)
-            object.member("reason", damage.reason, to: &output)
-            object.close(to: &output)
+    static func json(_ damage: [Damage]) -> [JSONObject] {
+        damage.map {
+            ["from": $0.range.lowerBound, "to": $0.range.upperBound, "reason": $0.reason]
         }
-        array.close(to: &output)
     }
 
     private static func summary(

@@ -67,7 +67,7 @@ enum AlertCommand {
             }
         }
         if arguments.isSet("json") {
-            StandardStream.output.write(json(rules) + [0x0A])
+            StandardStream.output.write(json(rules).jsonLine)
             return .done
         }
         var text = rules.sender.isEmpty ? "" : "from \(rules.sender)\n"
@@ -82,11 +82,8 @@ enum AlertCommand {
     static func set(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
         let rules = try read(path)
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("rules", rules.source.isEmpty ? "# no rules\n" : rules.source, to: &body)
-        object.close(to: &body)
-        let answer = try DirectoryCall.call("alerts", "update", body, arguments)
+        let source = rules.source.isEmpty ? "# no rules\n" : rules.source
+        let answer = try DirectoryCall.call("alerts", "update", ["rules": source], arguments)
         if arguments.isSet("json") {
             StandardStream.output.write(answer.raw(try DirectoryCall.data(answer)) + "\n")
         } else {
@@ -100,7 +97,7 @@ enum AlertCommand {
 
     static func show(_ arguments: Arguments) throws -> ExitCode {
         let answer = try DirectoryCall.call(
-            "alerts", "read", Array("{\"application_view\":\"none\"}".utf8), arguments)
+            "alerts", "read", ["application_view": "none"], arguments)
         let data = try DirectoryCall.data(answer)
         if arguments.isSet("json") {
             StandardStream.output.write(answer.raw(data) + "\n")
@@ -174,31 +171,12 @@ enum AlertCommand {
         var object = JSONObjectWriter(to: &output)
         object.member("line", line, to: &output)
         if let reason { object.member("error", reason, to: &output) }
-        append(rules, named: "alerts", to: &object, &output)
+        object.member("alerts", rules.map(\.text), to: &output)
         object.close(to: &output)
         output.append(0x0A)
     }
 
-    private static func json(_ rules: MailRules) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("from", rules.sender, to: &output)
-        object.member("welcome", rules.welcomes, to: &output)
-        append(rules.alerts, named: "alerts", to: &object, &output)
-        object.close(to: &output)
-        return output
-    }
-
-    private static func append(
-        _ rules: [AlertRule], named name: StaticString, to object: inout JSONObjectWriter,
-        _ output: inout [UInt8]
-    ) {
-        object.name(name, to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for rule in rules {
-            array.element(to: &output)
-            JSONWriter.append(rule.text, to: &output)
-        }
-        array.close(to: &output)
+    private static func json(_ rules: MailRules) -> JSONObject {
+        ["from": rules.sender, "welcome": rules.welcomes, "alerts": rules.alerts.map(\.text)]
     }
 }

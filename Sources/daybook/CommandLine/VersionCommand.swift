@@ -18,20 +18,12 @@ enum VersionCommand {
                 "daybook \(Version.current.withCommit), protocol \(spoken), rules \(rules)\n")
             return .done
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("version", Version.text, to: &body)
-        object.member("protocol", UInt64(spoken), to: &body)
-        object.member("rules", UInt64(rules), to: &body)
-        if let commit = Version.current.commit {
-            object.member("commit", commit, to: &body)
-            object.member("dirty", Version.current.isDirty, to: &body)
-        } else {
-            object.name("commit", to: &body)
-            body += "null".utf8
-        }
-        object.close(to: &body)
-        StandardStream.output.write(body + [0x0A])
+        let commit = Version.current.commit
+        let object: JSONObject = [
+            "version": Version.text, "protocol": Int(spoken), "rules": Int(rules),
+            "commit": commit.orNull, "dirty": commit == nil ? nil : Version.current.isDirty,
+        ]
+        StandardStream.output.write(object.jsonLine)
         return .done
     }
 }

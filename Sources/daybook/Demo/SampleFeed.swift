@@ -1,4 +1,5 @@
 import CommandLine
+import JSON
 import Linux
 import Records
 
@@ -39,7 +40,7 @@ struct SampleFeed {
             samples.origin - Self.readerAge, samples.origin - Self.backupAge
         )
         try record(samples.firstSecond..<subscribedAt)
-        try repeating(Self.request("/v1/subscriptions", #"{"name":"sample-warehouse"}"#))
+        try repeating(Self.request("/v1/subscriptions", ["name": "sample-warehouse"]))
         try record(subscribedAt..<backedUpAt)
         if !isCancelled() { try backUp() }
         try record(backedUpAt..<samples.origin)
@@ -49,15 +50,16 @@ struct SampleFeed {
     /// Adds the other nodes as voters, and a monitor without targets.
     func complete(adding members: [Member]) throws(CommandFailure) {
         for member in members {
-            let body = #"{"node":\#(member.id),"address":"\#(member.address)"}"#
+            let body: JSONObject = ["node": member.id.value, "address": "\(member.address)"]
             try repeating(Self.request("/v1/cluster/members", body))
         }
         for member in members {
-            try repeating(Self.request("/v1/cluster/members/promote", #"{"node":\#(member.id)}"#))
+            try repeating(Self.request("/v1/cluster/members/promote", ["node": member.id.value]))
         }
-        let monitor = """
-            {"name":"all-samples","per":"script","observed_schedule":true,"hung":true,"slower":true}
-            """
+        let monitor: JSONObject = [
+            "name": "all-samples", "per": "script", "observed_schedule": true, "hung": true,
+            "slower": true,
+        ]
         try repeating(Self.request("/v1/monitors", monitor))
     }
 
@@ -88,9 +90,9 @@ struct SampleFeed {
         _ = try client.answer(to: request)
     }
 
-    private static func request(_ target: String, _ json: String) -> HTTPRequest {
+    private static func request(_ target: String, _ body: JSONObject) -> HTTPRequest {
         HTTPRequest(
-            method: "POST", target: target, contentType: "application/json", body: Array(json.utf8))
+            method: "POST", target: target, contentType: "application/json", body: body.jsonBytes)
     }
 
     private static func request(posting runs: ArraySlice<SampleRuns.Run>) -> HTTPRequest {

@@ -3,6 +3,7 @@ import CommandLine
 import Diagnosis
 import Enrolment
 import Gateway
+import JSON
 import Linux
 import Records
 import Server
@@ -147,7 +148,7 @@ struct HostAdmission: Sendable {
         let nodePort = HostNetwork.port(of: list.nodeListen) ?? list.port + 1
         let address = SetupHosts.endpoint(list.own, port: nodePort)
         if members.count == 1, members[0].address != address {
-            try client.post("members/move", node: node, [("address", address)])
+            try client.post("members/move", node: node, ["address": address])
         }
         var issuer = try InvitationIssuer(
             client, cluster: cluster, gateway: SetupHosts.endpoint(list.own, port: list.port),

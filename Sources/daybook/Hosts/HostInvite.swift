@@ -2,6 +2,7 @@ import ClientCommands
 import CommandLine
 import Diagnosis
 import Gateway
+import JSON
 import Linux
 import Records
 import SegmentLog
@@ -222,7 +223,7 @@ struct HostInvite {
         guard members.contains(where: { $0.id == identity.nodeID && $0.address != own }),
             members.count == 1 || arguments.value("host-name") != nil
         else { return }
-        try client.post("members/move", node: identity.nodeID, [("address", own)])
+        try client.post("members/move", node: identity.nodeID, ["address": own])
         host.say("The other hosts reach this one at \(own).")
     }
 

@@ -3,6 +3,7 @@ import ClientCommands
 import CommandLine
 import Crypto
 import Gateway
+import JSON
 import Records
 
 /// Adds hosts as learners and records their invitations, through this host's gateway.
@@ -37,16 +38,15 @@ struct InvitationIssuer {
         if present == nil {
             highestNode &+= 1
             let address = SetupHosts.endpoint(guest, port: nodePort)
-            try client.post("members", node: NodeID(highestNode), [("address", address)])
+            try client.post("members", node: NodeID(highestNode), ["address": address])
         }
         let node = present?.id ?? NodeID(highestNode)
         let secret = RandomBytes.make(count: InvitationLine.secretBytes)
         let digest = SHA256().hash(secret)
         let proof = HostSecrets.proof(node: node, digest: digest, key: key)
-        var fields: [(StaticString, String)] = [
-            ("digest", Hex.encode(digest)), ("proof", Hex.encode(proof)),
+        let fields: JSONObject = [
+            "digest": Hex.encode(digest), "proof": Hex.encode(proof), "reason": reason,
         ]
-        if let reason { fields.append(("reason", reason)) }
         try client.post("invitations", node: node, fields)
         return InvitationLine(
             host: guest, node: node, cluster: cluster, secret: secret, pin: pin, gateway: gateway)

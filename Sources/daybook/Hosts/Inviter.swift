@@ -72,12 +72,12 @@ struct Inviter {
     }
 
     private func post(_ path: String) throws -> [UInt8] {
-        var fields: [(StaticString, String)] = [("secret", Hex.encode(line.secret))]
+        var fields: JSONObject = ["secret": Hex.encode(line.secret)]
         if let key {
-            fields.append(("key", Hex.encode(key)))
+            fields.add("key", Hex.encode(key))
         } else if SmallFile.exists(Self.keyPath) {
             let key = try SmallFile.read(Self.keyPath, limit: InvitationLine.secretBytes)
-            fields.append(("key", Hex.encode(key)))
+            fields.add("key", Hex.encode(key))
         }
         do throws(CommandFailure) { return try client.post(path, node: line.node, fields) } catch {
             guard error.code == .notReady else { throw error }

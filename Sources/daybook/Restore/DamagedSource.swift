@@ -23,10 +23,10 @@ enum DamagedSource {
 }
 
 extension LogLoss {
-    func addMembers(to object: inout JSONObjectWriter, _ output: inout [UInt8]) {
-        object.member("lost_events", eventCount, to: &output)
-        object.member("loss_is_exact", isExact, to: &output)
-        object.member("commands_may_be_lost", mayIncludeCommands, to: &output)
-        if let firstLostHash { object.member("hashes_lost_from", firstLostHash.value, to: &output) }
+    var json: JSONObject {
+        [
+            "lost_events": eventCount, "loss_is_exact": isExact,
+            "commands_may_be_lost": mayIncludeCommands, "hashes_lost_from": firstLostHash?.value,
+        ]
     }
 }

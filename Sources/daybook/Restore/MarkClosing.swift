@@ -60,12 +60,9 @@ struct MarkClosing {
     }
 
     private mutating func close(_ marks: [Digest], _ reason: String) throws {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("marks", marks.map(\.description), to: &body)
-        object.member("until", checkedEnd, to: &body)
-        object.member("reason", reason, to: &body)
-        object.close(to: &body)
+        let body: JSONObject = [
+            "marks": marks.map(\.description), "until": checkedEnd, "reason": reason,
+        ]
         let response = try JSONAnswer(
             try client.answer(to: IdempotentRequest.post("/v1/erasures/marks", body)))
         let outcomes = response.texts("outcomes", response.document.root)

@@ -92,33 +92,31 @@ struct Recovery {
 
     private mutating func send(_ withdrawal: RepeatedChange) throws {
         let text = { (bytes: [UInt8]) in String(decoding: bytes, as: UTF8.self) }
+        let name = withdrawal.name
         switch withdrawal.change {
-        case .revokeToken(let id): try send("/api/v1/tokens/revoke", [("id", "\(id)")])
-        case .directory(.deleteUser): try send("/api/v1/users/delete", [("id", withdrawal.name)])
+        case .revokeToken(let id):
+            try send("/api/v1/tokens/revoke", ["id": "\(id)"], about: "\(id)")
+        case .directory(.deleteUser): try send("/api/v1/users/delete", ["id": name], about: name)
         case .directory(.updateUser):
-            try send("/api/v1/users/update", [("id", withdrawal.name), ("access", "none")])
+            try send("/api/v1/users/update", ["id": name, "access": "none"], about: name)
         case .addHold(let id, let reason):
-            try send("/v1/holds", [("unique_id", text(id.uniqueID)), ("reason", reason)])
+            let uniqueID = text(id.uniqueID)
+            try send("/v1/holds", ["unique_id": uniqueID, "reason": reason], about: uniqueID)
         case .addCaseHold(let hold):
             let scope = hold.scope
-            try send(
-                "/v1/case-holds",
-                [
-                    ("name", text(hold.name)), ("reason", hold.reason),
-                    ("application", scope.owner), ("script_name", scope.scriptName.map(text)),
-                    ("recorded_since", scope.recordedSince.map(RFC3339.text)),
-                    ("recorded_until", scope.recordedUntil.map(RFC3339.text)),
-                    ("since", scope.startedSince.map(RFC3339.text)),
-                    ("before", scope.startedBefore.map(RFC3339.text)),
-                ])
+            let body: JSONObject = [
+                "name": text(hold.name), "reason": hold.reason, "application": scope.owner,
+                "script_name": scope.scriptName.map(text), "recorded_since": scope.recordedSince,
+                "recorded_until": scope.recordedUntil, "since": scope.startedSince,
+                "before": scope.startedBefore,
+            ]
+            try send("/v1/case-holds", body, about: text(hold.name))
         default: preconditionFailure("a recovery does not repeat \(withdrawal.kind)")
         }
     }
 
-    /// The first member names the subject.
-    private mutating func send(_ target: String, _ members: [(StaticString, String?)]) throws {
-        let given = members.compactMap { name, value in value.map { (name, $0) } }
-        if try send(IdempotentRequest.post(target, given), about: given[0].1) { changeCount += 1 }
+    private mutating func send(_ target: String, _ body: JSONObject, about subject: String) throws {
+        if try send(IdempotentRequest.post(target, body), about: subject) { changeCount += 1 }
     }
 
     /// Returns false if the request is refused.
@@ -207,17 +205,13 @@ extension OutboundStop {
         case .pauseSink(let name, _):
             return IdempotentRequest.post("/v1/sinks/\(name)/pause", [UInt8]())
         case .muteMonitor(let name):
-            return IdempotentRequest.post(
-                "/v1/monitors/\(name)/mute", [("until", RFC3339.text(Self.muteEnd))])
+            return IdempotentRequest.post("/v1/monitors/\(name)/mute", ["until": Self.muteEnd])
         case .replaceAlertRules(let source):
             return IdempotentRequest.post(
-                "/api/v1/alerts/update", [("rules", source.isEmpty ? "\n" : source)])
+                "/api/v1/alerts/update", ["rules": source.isEmpty ? "\n" : source])
         case .limitNotify(let recipients):
-            var body: [UInt8] = []
-            var object = JSONObjectWriter(to: &body)
-            object.member("notify", recipients.isEmpty ? ["none"] : recipients, to: &body)
-            object.close(to: &body)
-            return IdempotentRequest.post("/v1/cluster/settings", body)
+            let targets: [String] = recipients.isEmpty ? ["none"] : recipients
+            return IdempotentRequest.post("/v1/cluster/settings", ["notify": targets])
         case .deleteMailServer:
             return HTTPRequest(
                 method: "DELETE", target: "/v1/mail", headers: [IdempotentRequest.key])

@@ -290,39 +290,25 @@ enum RestoreCommand {
         _ restored: Restored, _ genesis: Genesis, _ checklist: RestoreChecklist,
         from source: RestoreSource, aside: String?
     ) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("cluster_id", "\(genesis.clusterID)", to: &output)
-        object.member("parent_cluster_id", "\(restored.parent.clusterID)", to: &output)
-        object.member("parent_size", restored.size.value, to: &output)
-        object.member("parent_state_sha256", "\(restored.parent.state)", to: &output)
-        if let end = restored.lastRecordedAt {
-            object.member("log_ends_at", RFC3339.text(end), to: &output)
-        }
-        if let cut = restored.cut { object.member("damage", cut, to: &output) }
-        object.member("parent_log", restored.parent.logName, to: &output)
-        if let root = restored.parent.root { object.member("parent_root", root, to: &output) }
-        restored.parent.loss.addMembers(to: &object, &output)
-        object.member("dropped_events", restored.parent.droppedEvents, to: &output)
-        object.member("repeated", checklist.repeated, to: &output)
-        object.member("checklist", checklist.items, to: &output)
-        let backups = Set(source.otherBackups.map(\.path))
-        let lists: [(name: StaticString, isBackup: Bool)] = [
-            ("old_stores", false), ("other_backups", true),
+        let (parent, stores) = (restored.parent, checklist.oldStores)
+        var object: JSONObject = [
+            "cluster_id": "\(genesis.clusterID)", "parent_cluster_id": "\(parent.clusterID)",
+            "parent_size": restored.size.value, "parent_state_sha256": "\(parent.state)",
+            "log_ends_at": restored.lastRecordedAt, "damage": restored.cut,
+            "parent_log": parent.logName, "parent_root": parent.root,
         ]
-        for (name, isBackup) in lists {
-            object.name(name, to: &output)
-            var stores = JSONArrayWriter(to: &output)
-            for store in checklist.oldStores.summaries
-            where backups.contains(store.path) == isBackup {
-                stores.element(to: &output)
-                store.appendJSON(command: checklist.oldStores.command, to: &output)
-            }
-            stores.close(to: &output)
+        object += parent.loss.json
+        let backups = Set(source.otherBackups.map(\.path))
+        func summaries(areBackups: Bool) -> [JSONObject] {
+            stores.summaries.filter { backups.contains($0.path) == areBackups }
+                .map { $0.json(command: stores.command) }
         }
-        object.member("source", source.chosenPath, to: &output)
-        if let aside { object.member("set_aside", aside, to: &output) }
-        object.close(to: &output)
-        return output + [0x0A]
+        object += [
+            "dropped_events": parent.droppedEvents, "repeated": checklist.repeated,
+            "checklist": checklist.items, "old_stores": summaries(areBackups: false),
+            "other_backups": summaries(areBackups: true), "source": source.chosenPath,
+            "set_aside": aside,
+        ]
+        return object.jsonLine
     }
 }

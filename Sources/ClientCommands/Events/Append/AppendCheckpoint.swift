@@ -84,18 +84,11 @@ struct AppendCheckpoint {
     }
 
     static func text(_ place: Place, input: String) -> [UInt8] {
-        var text: [UInt8] = []
-        var object = JSONObjectWriter(to: &text)
-        object.member("input", input, to: &text)
-        object.member("next_line", place.nextLine, to: &text)
-        if let file = place.file {
-            object.member("text_bytes", file.offset, to: &text)
-            object.member("text_crc32c", UInt64(file.checksum), to: &text)
-        }
-        if let log = place.log { object.member("log", log.description, to: &text) }
-        if let flags = place.flags { object.member("flags_crc32c", UInt64(flags), to: &text) }
-        object.close(to: &text)
-        return text + [0x0A]
+        JSONObject([
+            "input": input, "next_line": place.nextLine, "text_bytes": place.file?.offset,
+            "text_crc32c": place.file?.checksum, "log": place.log?.description,
+            "flags_crc32c": place.flags,
+        ]).jsonLine
     }
 
     static func place(

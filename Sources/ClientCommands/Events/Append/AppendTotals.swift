@@ -82,26 +82,22 @@ struct AppendTotals: Equatable {
     }
 
     func json(_ rows: RowTally, milliseconds: UInt64, nextLine: UInt64) -> [UInt8] {
-        var line: [UInt8] = []
-        var object = JSONObjectWriter(to: &line)
-        object.member("lines", events, to: &line)
-        object.member("recorded", recorded, to: &line)
-        object.member("duplicates", duplicates, to: &line)
-        object.member("erased", erased, to: &line)
-        if unreadable > 0 { object.member("unreadable", unreadable, to: &line) }
-        if notCurrent > 0 { object.member("not_current", notCurrent, to: &line) }
-        if madeCurrent > 0 { object.member("made_current", madeCurrent, to: &line) }
-        if unfinished > 0 { object.member("unfinished", unfinished, to: &line) }
-        object.member("refused", refused, to: &line)
-        object.member("not_recorded", notRecorded, to: &line)
-        object.name("seconds", to: &line)
+        var object: JSONObject = [
+            "lines": events, "recorded": recorded, "duplicates": duplicates, "erased": erased,
+        ]
+        for (name, count) in [
+            ("unreadable", unreadable), ("not_current", notCurrent), ("made_current", madeCurrent),
+            ("unfinished", unfinished),
+        ] where count > 0 {
+            object.add(name, count)
+        }
         let fraction = String(milliseconds % 1_000 + 1_000).dropFirst()
-        line.append(contentsOf: "\(milliseconds / 1_000).\(fraction)".utf8)
-        object.name("last_sequence", to: &line)
-        line.append(contentsOf: (lastSequence.map { "\($0)" } ?? "null").utf8)
-        object.member("next_line", nextLine, to: &line)
-        rows.append(skipped: skipped, in: &object, to: &line)
-        object.close(to: &line)
-        return line + [0x0A]
+        let seconds = RawJSON("\(milliseconds / 1_000).\(fraction)")
+        object += [
+            "refused": refused, "not_recorded": notRecorded, "seconds": seconds,
+            "last_sequence": lastSequence.orNull, "next_line": nextLine, "skipped": skipped,
+            "outcomes": rows.outcomesJSON,
+        ]
+        return object.jsonLine
     }
 }

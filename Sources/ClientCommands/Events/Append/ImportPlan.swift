@@ -164,15 +164,11 @@ struct ImportPlan {
     }
 
     private static func probe(_ application: String) -> [UInt8] {
-        var event: [UInt8] = []
-        var object = JSONObjectWriter(to: &event)
-        for name: StaticString in ["unique_id", "script_name", "host_name", "file_name"] {
-            object.member(name, "date-order", to: &event)
-        }
-        object.member("start_time", "01/02/03 12:00Z", to: &event)
-        object.member("application", application, to: &event)
-        object.close(to: &event)
-        return event
+        let name = "date-order"
+        return JSONObject([
+            "unique_id": name, "script_name": name, "host_name": name, "file_name": name,
+            "start_time": "01/02/03 12:00Z", "application": application,
+        ]).jsonBytes
     }
 
     // MARK: Each event
@@ -278,7 +274,7 @@ struct ImportPlan {
     private mutating func conventions(of slug: String) -> Conventions {
         if let known = conventions[slug] { return known }
         guard conventions.count < Self.applicationLimit else { return (nil, nil) }
-        let read = IdempotentRequest.post("/api/v1/applications/read", [("slug", slug)])
+        let read = IdempotentRequest.post("/api/v1/applications/read", ["slug": slug])
         var found: Conventions = (nil, nil)
         for request in [HTTPRequest(target: "/v1/self"), read] where found.zone == nil {
             guard let response = try? JSONAnswer(try preview.exchange(request).body),

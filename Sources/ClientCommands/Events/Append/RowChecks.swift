@@ -96,7 +96,7 @@ struct RowChecks {
     /// Compares the row in `members` with the recorded event of its id. A removed one has nothing to lose.
     private func requireSameRun(line: UInt64) throws {
         let id = String(decoding: members.uniqueID, as: UTF8.self)
-        let request = IdempotentRequest.post("/api/v1/audit_events_fmp/read", [("unique_id", id)])
+        let request = IdempotentRequest.post("/api/v1/audit_events_fmp/read", ["unique_id": id])
         let response: JSONAnswer
         do {
             response = try JSONAnswer(try preview.exchange(request).body)

@@ -341,15 +341,12 @@ struct RowTally {
                 : "")
     }
 
-    func append(skipped: UInt64, in object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        object.member("skipped", skipped, to: &output)
-        object.name("outcomes", to: &output)
-        var counts = JSONObjectWriter(to: &output)
+    var outcomesJSON: JSONObject {
+        var counts: JSONObject = [:]
         for outcome in EventOutcome.allCases {
-            counts.name(outcome.name, to: &output)
-            JSONWriter.append(outcomes[Int(outcome.rawValue)], to: &output)
+            counts.add(outcome.name, outcomes[Int(outcome.rawValue)])
         }
-        counts.close(to: &output)
+        return counts
     }
 
     /// Flags that make each row differ from all earlier revisions of its event; nil if none do.

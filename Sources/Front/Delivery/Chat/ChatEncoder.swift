@@ -179,23 +179,14 @@ package enum ChatEncoder {
     private static func object(
         _ event: AlertedEvent, id: String, cluster: Identifier, console: String?
     ) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("id", id, to: &body)
-        object.member("alert", event.rule, to: &body)
-        object.member("unique_id", event.uniqueID, to: &body)
-        object.member("script_name", event.scriptName, to: &body)
-        object.member("host_name", event.hostName, to: &body)
-        object.member("start_time", event.startTime, to: &body)
-        if !event.stopTime.isEmpty { object.member("stop_time", event.stopTime, to: &body) }
-        object.member("application", event.application, to: &body)
-        object.member("sequence", event.sequence.value, to: &body)
-        object.member("revision", UInt64(event.revision.value), to: &body)
-        object.member("daybook_log", "\(cluster)", to: &body)
-        if let console {
-            object.member("url", MailText.link(to: event, console: console), to: &body)
-        }
-        object.close(to: &body)
-        return body
+        JSONObject([
+            "id": id, "alert": event.rule, "unique_id": event.uniqueID,
+            "script_name": event.scriptName, "host_name": event.hostName,
+            "start_time": event.startTime,
+            "stop_time": event.stopTime.isEmpty ? nil : event.stopTime,
+            "application": event.application, "sequence": event.sequence.value,
+            "revision": event.revision.value, "daybook_log": "\(cluster)",
+            "url": console.map { MailText.link(to: event, console: $0) },
+        ]).jsonBytes
     }
 }

@@ -9,54 +9,33 @@ enum PagerDutyEncoder {
 
     /// Opens the alert with this `key`, or adds to it. Without a key, PagerDuty makes one.
     static func trigger(_ entry: ChatEntry, key: String?, _ secret: SinkSecret) -> SinkRequest {
-        request("trigger", key: key, secret) { event, body in
-            event.member("client", "Daybook", to: &body)
-            event.name("payload", to: &body)
-            appendPayload(entry, to: &body)
-            event.name("links", to: &body)
-            var links = JSONArrayWriter(to: &body)
-            for link in entry.links {
-                links.element(to: &body)
-                var object = JSONObjectWriter(to: &body)
-                object.member("href", link.url, to: &body)
-                object.member("text", link.label, to: &body)
-                object.close(to: &body)
-            }
-            links.close(to: &body)
-        }
+        let links: [JSONObject] = entry.links.map { ["href": $0.url, "text": $0.label] }
+        return request(
+            "trigger", key: key, secret,
+            adding: ["client": "Daybook", "payload": payload(entry), "links": links])
     }
 
     static func resolve(key: String, _ secret: SinkSecret) -> SinkRequest {
-        request("resolve", key: key, secret) { _, _ in }
+        request("resolve", key: key, secret)
     }
 
     private static func request(
-        _ action: String, key: String?, _ secret: SinkSecret,
-        addMembers: (inout JSONObjectWriter, inout [UInt8]) -> Void
+        _ action: String, key: String?, _ secret: SinkSecret, adding members: JSONObject = [:]
     ) -> SinkRequest {
-        var body: [UInt8] = []
-        var event = JSONObjectWriter(to: &body)
-        event.member("routing_key", secret.token, to: &body)
-        event.member("event_action", action, to: &body)
-        if let key { event.member("dedup_key", key, to: &body) }
-        addMembers(&event, &body)
-        event.close(to: &body)
-        return SinkRequest(headers: ["Content-Type: application/json"], body: body)
+        var event: JSONObject = [
+            "routing_key": secret.token, "event_action": action, "dedup_key": key,
+        ]
+        event += members
+        return SinkRequest(headers: ["Content-Type: application/json"], body: event.jsonBytes)
     }
 
-    private static func appendPayload(_ entry: ChatEntry, to body: inout [UInt8]) {
-        var payload = JSONObjectWriter(to: &body)
-        payload.member("summary", required(entry.title), to: &body)
-        payload.member("source", required(entry.host), to: &body)
-        payload.member("severity", entry.tone == .problem ? "error" : "info", to: &body)
-        payload.name("custom_details", to: &body)
-        var details = JSONObjectWriter(to: &body)
-        for field in entry.fields {
-            details.name(field.name, to: &body)
-            JSONWriter.append(line(field.value), to: &body)
-        }
-        details.close(to: &body)
-        payload.close(to: &body)
+    private static func payload(_ entry: ChatEntry) -> JSONObject {
+        var details: JSONObject = [:]
+        for field in entry.fields { details.add(field.name, line(field.value)) }
+        return [
+            "summary": required(entry.title), "source": required(entry.host),
+            "severity": entry.tone == .problem ? "error" : "info", "custom_details": details,
+        ]
     }
 
     private static func line(_ text: String) -> String {

@@ -18,52 +18,39 @@ enum SlackEncoder {
 
     /// A section has at most 10 lines of `ChatEntry.valueBytes`; Slack allows 3,000 characters.
     static func body(_ entries: [ChatEntry]) -> [UInt8] {
-        var body: [UInt8] = []
-        var message = JSONObjectWriter(to: &body)
         let first: String = ChatText.words(entries.first?.title ?? "").cut(toBytes: 150)
         let hasOthers: Bool = entries.count > 1 && !entries[0].isHeading
         let others: String = hasOthers ? ", and \(entries.count - 1) more" : ""
-        message.member("text", "Daybook: \(first)\(others)", to: &body)
-        message.member("mrkdwn", false, to: &body)
-        message.member("unfurl_links", false, to: &body)
-        message.member("unfurl_media", false, to: &body)
-        message.name("blocks", to: &body)
-        var blocks = JSONArrayWriter(to: &body)
-        for (offset, entry) in entries.enumerated() {
-            if offset > 0 {
-                blocks.element(to: &body)
-                JSONWriter.appendRaw(#"{"type":"divider"}"#, to: &body)
-            }
-            blocks.element(to: &body)
-            appendSection(entry, to: &body)
-            for link in entry.links {
-                blocks.element(to: &body)
-                appendLink(link, to: &body)
-            }
+        var blocks: [JSONObject] = []
+        for entry in entries {
+            if !blocks.isEmpty { blocks.append(["type": "divider"]) }
+            blocks.append(section(entry))
+            blocks += entry.links.map(context)
         }
-        blocks.close(to: &body)
-        message.close(to: &body)
-        return body
+        return JSONObject([
+            "text": "Daybook: \(first)\(others)", "mrkdwn": false, "unfurl_links": false,
+            "unfurl_media": false, "blocks": blocks,
+        ]).jsonBytes
     }
 
-    private static func appendSection(_ entry: ChatEntry, to body: inout [UInt8]) {
+    private static func section(_ entry: ChatEntry) -> JSONObject {
         let limit = ChatEntry.valueBytes
         let lines: [String] =
             [ChatText.inert(entry.title, limit: limit, escapesEntities: true)]
             + entry.fields.map {
                 "\($0.name): \($0.inertValue(limit: limit, escapesEntities: true))"
             }
-        JSONWriter.appendRaw(
-            #"{"type":"section","text":{"type":"plain_text","emoji":false,"text":"#, to: &body)
-        JSONWriter.append(lines.joined(separator: "\n"), to: &body)
-        JSONWriter.appendRaw("}}", to: &body)
+        let text: JSONObject = [
+            "type": "plain_text", "emoji": false, "text": lines.joined(separator: "\n"),
+        ]
+        return ["type": "section", "text": text]
     }
 
-    private static func appendLink(_ link: ChatEntry.Link, to body: inout [UInt8]) {
-        JSONWriter.appendRaw(
-            #"{"type":"context","elements":[{"type":"mrkdwn","verbatim":true,"text":"#, to: &body)
-        JSONWriter.append("<\(link.url)|\(link.label)>", to: &body)
-        JSONWriter.appendRaw("}]}", to: &body)
+    private static func context(_ link: ChatEntry.Link) -> JSONObject {
+        let element: JSONObject = [
+            "type": "mrkdwn", "verbatim": true, "text": "<\(link.url)|\(link.label)>",
+        ]
+        return ["type": "context", "elements": [element]]
     }
 
     static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {

@@ -27,49 +27,32 @@ enum TeamsEncoder {
     }
 
     private static func body(_ entries: [ChatEntry], valueBytes: Int) -> [UInt8] {
-        var body: [UInt8] = []
-        JSONWriter.appendRaw(#"{"type":"message","attachments":[{"contentUrl":null,"#, to: &body)
-        JSONWriter.appendRaw(
-            #""contentType":"application/vnd.microsoft.card.adaptive","content":{"#, to: &body)
-        JSONWriter.appendRaw(
-            #""$schema":"http://adaptivecards.io/schemas/adaptive-card.json","#, to: &body)
-        JSONWriter.appendRaw(#""type":"AdaptiveCard","version":"1.2","body":"#, to: &body)
-        var blocks = JSONArrayWriter(to: &body)
+        var blocks: [JSONObject] = []
         for entry in entries {
-            blocks.element(to: &body)
-            appendTitle(ChatText.inert(entry.title, limit: valueBytes), to: &body)
-            for field in entry.fields {
-                blocks.element(to: &body)
-                let value: String = field.inertValue(limit: valueBytes)
-                appendLine("\(field.name): \(value)", link: nil, to: &body)
-            }
-            for link in entry.links {
-                blocks.element(to: &body)
-                appendLine(link.label, link: link.url, to: &body)
-            }
+            blocks.append(title(ChatText.inert(entry.title, limit: valueBytes)))
+            blocks += entry.fields.map { line("\($0.name): \($0.inertValue(limit: valueBytes))") }
+            blocks += entry.links.map { line($0.label, link: $0.url) }
         }
-        blocks.close(to: &body)
-        JSONWriter.appendRaw("}}]}", to: &body)
-        return body
+        let card: JSONObject = [
+            "$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard",
+            "version": "1.2", "body": blocks,
+        ]
+        let attachment: JSONObject = [
+            "contentUrl": RawJSON.null, "contentType": "application/vnd.microsoft.card.adaptive",
+            "content": card,
+        ]
+        return JSONObject(["type": "message", "attachments": [attachment]]).jsonBytes
     }
 
-    private static func appendTitle(_ text: String, to body: inout [UInt8]) {
-        JSONWriter.appendRaw(#"{"type":"RichTextBlock","separator":true,"inlines":["#, to: &body)
-        JSONWriter.appendRaw(#"{"type":"TextRun","weight":"bolder","text":"#, to: &body)
-        JSONWriter.append(text, to: &body)
-        JSONWriter.appendRaw("}]}", to: &body)
+    private static func title(_ text: String) -> JSONObject {
+        let inline: JSONObject = ["type": "TextRun", "weight": "bolder", "text": text]
+        return ["type": "RichTextBlock", "separator": true, "inlines": [inline]]
     }
 
-    private static func appendLine(_ text: String, link: String?, to body: inout [UInt8]) {
-        JSONWriter.appendRaw(#"{"type":"RichTextBlock","spacing":"none","inlines":["#, to: &body)
-        JSONWriter.appendRaw(#"{"type":"TextRun","text":"#, to: &body)
-        JSONWriter.append(text, to: &body)
-        if let link {
-            JSONWriter.appendRaw(#","selectAction":{"type":"Action.OpenUrl","url":"#, to: &body)
-            JSONWriter.append(link, to: &body)
-            JSONWriter.appendRaw("}", to: &body)
-        }
-        JSONWriter.appendRaw("}]}", to: &body)
+    private static func line(_ text: String, link: String? = nil) -> JSONObject {
+        let action: JSONObject? = link.map { ["type": "Action.OpenUrl", "url": $0] }
+        let inline: JSONObject = ["type": "TextRun", "text": text, "selectAction": action]
+        return ["type": "RichTextBlock", "spacing": "none", "inlines": [inline]]
     }
 
     /// Workflows answer 202. The older connectors answer 200 even to what they drop, and say so in

@@ -149,46 +149,24 @@ struct FindingNoticeText {
 
     /// The members and words are those of `NoticeJSON`, so that its receivers can parse this too.
     func object(id: String, cluster: Identifier) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("id", id, to: &body)
-        object.member("subject", subject(isWhole: true), to: &body)
-        object.name("incidents", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for item in items {
-            array.element(to: &body)
-            Self.append(item, to: &body)
-        }
-        array.close(to: &body)
-        object.member("further_open", UInt64(0), to: &body)
-        object.member("further_closed", UInt64(0), to: &body)
-        object.member("daybook_log", "\(cluster)", to: &body)
-        if let statusURL { object.member("url", statusURL, to: &body) }
-        object.close(to: &body)
-        return body
+        JSONObject([
+            "id": id, "subject": subject(isWhole: true), "incidents": items.map(Self.json),
+            "further_open": 0, "further_closed": 0, "daybook_log": "\(cluster)", "url": statusURL,
+        ]).jsonBytes
     }
 
-    private static func append(_ item: FindingNotice.Item, to body: inout [UInt8]) {
+    private static func json(_ item: FindingNotice.Item) -> JSONObject {
         let finding = item.finding
         let news = item.endedAt == nil ? "opened" : item.wasTold ? "closed" : "opened-and-closed"
-        var object = JSONObjectWriter(to: &body)
-        object.member("news", news, to: &body)
-        object.member("monitor", "", to: &body)
-        object.member("subject", title(item, isWhole: true), to: &body)
-        object.member("id", id(of: finding.key), to: &body)
-        object.member("problem", ScriptProblem.failing.slug, to: &body)
-        object.member("state", item.endedAt == nil ? "open" : "closed", to: &body)
-        object.member("opened_at", RFC3339.text(finding.since), to: &body)
-        if let end = item.endedAt {
-            object.member("closed_at", RFC3339.text(end), to: &body)
-            object.member("ending", IncidentEnding.recovered.slug, to: &body)
-        }
-        object.member("run_missing", "unread", to: &body)
-        object.member("finding", finding.key.kind, to: &body)
-        if let node = UInt64(finding.key.node) { object.member("node", node, to: &body) }
-        object.member("meaning", finding.meaning, to: &body)
-        if !finding.host.isEmpty { object.member("host", finding.host, to: &body) }
-        object.member("command", finding.command, to: &body)
-        object.close(to: &body)
+        let isOpen = item.endedAt == nil
+        return [
+            "news": news, "monitor": "", "subject": title(item, isWhole: true),
+            "id": id(of: finding.key), "problem": ScriptProblem.failing.slug,
+            "state": isOpen ? "open" : "closed", "opened_at": finding.since,
+            "closed_at": item.endedAt, "ending": isOpen ? nil : IncidentEnding.recovered.slug,
+            "run_missing": "unread", "finding": finding.key.kind, "node": UInt64(finding.key.node),
+            "meaning": finding.meaning, "host": finding.host.isEmpty ? nil : finding.host,
+            "command": finding.command,
+        ]
     }
 }

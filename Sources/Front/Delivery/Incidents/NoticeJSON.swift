@@ -7,42 +7,23 @@ import Records
 /// markup.
 enum NoticeJSON {
     static func object(_ text: NoticeText, id: String, cluster: Identifier) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("id", id, to: &body)
-        object.member("subject", text.subject, to: &body)
-        object.name("incidents", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for item in text.items {
-            array.element(to: &body)
-            append(item, of: text, to: &body)
-        }
-        array.close(to: &body)
-        object.member("further_open", UInt64(text.notice.furtherOpen), to: &body)
-        object.member("further_closed", UInt64(text.notice.furtherClosed), to: &body)
-        object.member("daybook_log", "\(cluster)", to: &body)
-        if let url = text.monitorsURL { object.member("url", url, to: &body) }
-        object.close(to: &body)
-        return body
+        JSONObject([
+            "id": id, "subject": text.subject, "incidents": text.items.map { json($0, of: text) },
+            "further_open": text.notice.furtherOpen, "further_closed": text.notice.furtherClosed,
+            "daybook_log": "\(cluster)", "url": text.monitorsURL,
+        ]).jsonBytes
     }
 
-    private static func append(_ item: IncidentText, of text: NoticeText, to body: inout [UInt8]) {
+    private static func json(_ item: IncidentText, of text: NoticeText) -> JSONObject {
         let incident: Incident = item.item.incident
-        var object = JSONObjectWriter(to: &body)
-        object.member("news", slug(item.item.news), to: &body)
-        object.member("monitor", incident.monitorName, to: &body)
-        object.member("subject", item.title, to: &body)
-        if !item.item.news.isOfMonitor { append(incident, &object, to: &body) }
-        if let absence = item.absence { object.member("run_missing", absence, to: &body) }
-        if let run = item.cause {
-            object.name("run", to: &body)
-            append(run, url: text.url(of: run), hasNotes: item.notedRun != nil, to: &body)
-        }
-        if let run = item.closing {
-            object.name("closing_run", to: &body)
-            append(run, url: text.url(of: run), hasNotes: false, to: &body)
-        }
-        object.close(to: &body)
+        var object: JSONObject = [
+            "news": slug(item.item.news), "monitor": incident.monitorName, "subject": item.title,
+        ]
+        if !item.item.news.isOfMonitor { object += json(incident) }
+        let run = item.cause.map { json($0, url: text.url(of: $0), hasNotes: item.notedRun != nil) }
+        let closing = item.closing.map { json($0, url: text.url(of: $0), hasNotes: false) }
+        object += ["run_missing": item.absence, "run": run, "closing_run": closing]
+        return object
     }
 
     private static func slug(_ news: IncidentNotice.News) -> String {
@@ -56,63 +37,40 @@ enum NoticeJSON {
         }
     }
 
-    private static func append(
-        _ incident: Incident, _ object: inout JSONObjectWriter, to body: inout [UInt8]
-    ) {
+    private static func json(_ incident: Incident) -> JSONObject {
         let cause: IncidentCause = incident.cause
-        object.member("id", incident.id, to: &body)
-        object.member("problem", incident.key.problem.slug, to: &body)
-        object.member("state", incident.closure == nil ? "open" : "closed", to: &body)
-        object.member("opened_at", RFC3339.text(incident.openedAt), to: &body)
-        if let closure = incident.closure {
-            object.member("closed_at", RFC3339.text(closure.time), to: &body)
-            object.member("ending", closure.ending.slug, to: &body)
-        }
-        if let dueAt = cause.dueAt { object.member("due_at", RFC3339.text(dueAt), to: &body) }
-        if cause.count > 0 { object.member("count", UInt64(cause.count), to: &body) }
-        let durations: [(name: StaticString, microseconds: UInt64)] = [
+        var object: JSONObject = [
+            "id": incident.id, "problem": incident.key.problem.slug,
+            "state": incident.closure == nil ? "open" : "closed", "opened_at": incident.openedAt,
+            "closed_at": incident.closure?.time, "ending": incident.closure?.ending.slug,
+            "due_at": cause.dueAt, "count": cause.count > 0 ? cause.count : nil,
+        ]
+        for (name, microseconds) in [
             ("usual_seconds", cause.usualMicroseconds), ("limit_seconds", cause.limitMicroseconds),
             ("recent_seconds", cause.recentMicroseconds),
-        ]
-        for duration in durations where duration.microseconds > 0 {
-            object.name(duration.name, to: &body)
-            appendSeconds(duration.microseconds, to: &body)
+        ] where microseconds > 0 {
+            object.add(name, seconds(microseconds))
         }
+        return object
     }
 
-    private static func append(
-        _ record: RunRecord, url: String?, hasNotes: Bool, to body: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &body)
-        object.member("sequence", record.run.sequence.value, to: &body)
-        let names: [(member: StaticString, bytes: [UInt8])] = [
-            ("unique_id", record.uniqueID), ("application", record.key.application),
-            ("file_name", record.key.fileName), ("script_name", record.key.scriptName),
-            ("host_name", record.hostName),
+    private static func json(_ record: RunRecord, url: String?, hasNotes: Bool) -> JSONObject {
+        let text = { (bytes: [UInt8]) in String(decoding: bytes, as: UTF8.self) }
+        let (run, key) = (record.run, record.key)
+        let start: Timestamp? = run.startedAt == .absent ? nil : run.startedAt
+        return [
+            "sequence": run.sequence.value, "unique_id": text(record.uniqueID),
+            "application": text(key.application), "file_name": text(key.fileName),
+            "script_name": text(key.scriptName), "host_name": text(record.hostName),
+            "start_time": start, "duration_seconds": run.hasStopped ? seconds(run.duration) : nil,
+            "failure": hasNotes ? record.failureMessage : record.failureReason,
+            "notes_excerpt": hasNotes ? record.notesExcerpt : nil, "url": url,
         ]
-        for name in names {
-            object.member(name.member, String(decoding: name.bytes, as: UTF8.self), to: &body)
-        }
-        if record.run.startedAt != .absent {
-            object.member("start_time", RFC3339.text(record.run.startedAt), to: &body)
-        }
-        if record.run.hasStopped {
-            let member: StaticString = "duration_seconds"
-            object.name(member, to: &body)
-            appendSeconds(record.run.duration, to: &body)
-        }
-        if let failure = hasNotes ? record.failureMessage : record.failureReason {
-            object.member("failure", failure, to: &body)
-        }
-        if hasNotes { object.member("notes_excerpt", record.notesExcerpt, to: &body) }
-        if let url { object.member("url", url, to: &body) }
-        object.close(to: &body)
     }
 
-    private static func appendSeconds(_ microseconds: UInt64, to body: inout [UInt8]) {
-        JSONWriter.append(microseconds / 1_000_000, to: &body)
-        guard microseconds % 1_000_000 > 0 else { return }
-        let digits = String(1_000_000 + microseconds % 1_000_000)
-        body.append(contentsOf: ".\(digits.dropFirst())".utf8)
+    private static func seconds(_ microseconds: UInt64) -> RawJSON {
+        let (whole, rest) = microseconds.quotientAndRemainder(dividingBy: 1_000_000)
+        let digits = String(1_000_000 + rest).dropFirst()
+        return RawJSON(rest == 0 ? "\(whole)" : "\(whole).\(digits)")
     }
 }

@@ -92,7 +92,7 @@ package enum Mandrill {
     package static let answerBytes = 64 * 1_024
     /// The header, and in lower case with underscores the metadata, that all attempts of one mail
     /// have in common.
-    package static let header: StaticString = "X-Daybook-Mail"
+    package static let header: String = "X-Daybook-Mail"
 
     /// A name for the mail that is the same in all attempts, on any gateway.
     package static func name(of mail: UInt64, cluster: Identifier) -> String {
@@ -102,46 +102,22 @@ package enum Mandrill {
     /// The body of `messages/send`.
     package static func body(key: [UInt8], _ letter: MailLetter) -> [UInt8] {
         let (name, text): (String, MailText) = (letter.name, letter.text)
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("key", String(decoding: key, as: UTF8.self), to: &body)
-        object.name("message", to: &body)
-        var message = JSONObjectWriter(to: &body)
-        message.member("subject", headerText(text.subject), to: &body)
-        message.member("text", text.body, to: &body)
-        message.member("from_email", letter.sender, to: &body)
-        if !letter.senderName.isEmpty {
-            message.member("from_name", headerText(letter.senderName), to: &body)
-        }
-        message.name("to", to: &body)
-        var recipients = JSONArrayWriter(to: &body)
-        recipients.element(to: &body)
-        var person = JSONObjectWriter(to: &body)
-        person.member("email", letter.recipient, to: &body)
-        if !text.recipientName.isEmpty {
-            person.member("name", headerText(text.recipientName), to: &body)
-        }
-        person.member("type", "to", to: &body)
-        person.close(to: &body)
-        recipients.close(to: &body)
-        message.name("headers", to: &body)
-        var headers = JSONObjectWriter(to: &body)
-        headers.member(header, name, to: &body)
-        headers.close(to: &body)
-        message.member("important", false, to: &body)
-        message.member("track_opens", false, to: &body)
-        message.member("track_clicks", false, to: &body)
-        // Or `*|NAME|*` in an event would be a merge tag.
-        message.member("merge", false, to: &body)
-        message.member("tags", [text.tag], to: &body)
-        message.name("metadata", to: &body)
-        var metadata = JSONObjectWriter(to: &body)
-        metadata.member("daybook_mail", name, to: &body)
-        metadata.close(to: &body)
-        message.close(to: &body)
-        object.member("async", false, to: &body)
-        object.close(to: &body)
-        return body
+        let recipient: JSONObject = [
+            "email": letter.recipient,
+            "name": text.recipientName.isEmpty ? nil : headerText(text.recipientName), "type": "to",
+        ]
+        let message: JSONObject = [
+            "subject": headerText(text.subject), "text": text.body, "from_email": letter.sender,
+            "from_name": letter.senderName.isEmpty ? nil : headerText(letter.senderName),
+            "to": [recipient], "headers": JSONObject([header: name]), "important": false,
+            "track_opens": false, "track_clicks": false,
+            // Or `*|NAME|*` in an event would be a merge tag.
+            "merge": false,
+            "tags": [text.tag], "metadata": JSONObject(["daybook_mail": name]),
+        ]
+        return JSONObject([
+            "key": String(decoding: key, as: UTF8.self), "message": message, "async": false,
+        ]).jsonBytes
     }
 
     /// Text that Mandrill puts into a header, perhaps unchanged. An invisible word joiner within
