@@ -78,14 +78,14 @@ extension Replica {
     }
 
     private mutating func maintainArchive(_ turn: inout Turn) {
-        let isWhole = archive.isSettled && log.replaced.isEmpty
+        let isWhole = archive.isSettled && log.replaced.isEmpty && !log.awaitsRaise
         // A transfer that waits for room may get it from this.
         if isWhole || archive.mayCompressWhileShort(log) {
             archive.compression.advance(&log, &turn)
         }
         archive.compact(log, &turn)
         if isWhole { archive.shortenIndex(log, &turn) }
-        if !archive.isSwapping {
+        if !archive.isSwapping, !log.awaitsRaise {
             let isShort = archive.shortage(log) != nil
             archive.columns.advance(log, isShort: isShort, mayBuild: isWhole, &turn)
             administration.measurement?.advance(&archive, log, &turn)

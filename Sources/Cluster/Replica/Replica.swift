@@ -93,7 +93,7 @@ package struct Replica {
         if let mail = mailing.deadline { deadline = min(deadline, mail) }
         if let uses = subscribing.deadline { deadline = min(deadline, uses) }
         if let expiry = leases.deadline { deadline = min(deadline, expiry) }
-        return archive.isSwapping ? deadline : min(deadline, tree.deadline(log))
+        return archive.isSwapping || log.awaitsRaise ? deadline : min(deadline, tree.deadline(log))
     }
 
     // MARK: Inputs
@@ -300,7 +300,7 @@ package struct Replica {
         runIfDue(.archive, &turn)
         runIfDue(.compactionLead, &turn)
         archive.sendFetches(log, &turn)
-        if !archive.isSwapping {
+        if !archive.isSwapping, !log.awaitsRaise {
             tree.grow(log, &turn)
             tree.proposeCheckpoint(&log, &turn)
         }

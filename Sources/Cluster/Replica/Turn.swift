@@ -81,6 +81,8 @@ package enum ReplicaNotice: Equatable, Sendable {
     case membersChange(LogIndex)
     /// From that entry on the log has these rules.
     case rulesRaised(RulesInForce)
+    /// Those rules have changed the permissions of a store of release 0.1.0.
+    case ownersIntroduced
     /// A leader says that this node, or its disk, is no member; why.
     case retired(by: NodeID, String)
     /// The newest entry's time is so far ahead of this node's clock.

@@ -76,6 +76,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v9 = 9
 
     package static let newest = allCases[allCases.count - 1]
+    /// The previous release's rules. A log with older ones is raised to them before it is served.
+    package static let minimum: LogRules = .v8
 
     /// What everybody has to speak from then on. Whoever does knows the rules.
     package var spoken: PeerVersion {

@@ -53,6 +53,7 @@ package struct ClusterClient {
     /// Who this loop is, for the nodes that it hears; nil: it does not tell them.
     package var presence: GatewayPresence?
     var nextPresence: Instant = .zero
+    var nextRaiseRequest: Instant = .zero
     package var bulkWindow: BulkWindow = .init()
     /// The newest erasure that is known. No read goes to a node that has not applied this entry.
     package var erasedThrough: LogIndex = .zero

@@ -180,10 +180,24 @@ extension GatewayServer {
                     ? "which have no leader yet."
                     : "and a majority has to run. Check \(LinkText.nodes(silent)), and start what is down.")
                 + (standing == nil ? "" : " `daybook doctor` says more, as root on this host.")
-        let refusal = Refusal(.notReady, "No node that takes events has been heard yet. " + advice)
+        let refusal = Refusal(
+            .notReady,
+            raiseAdvice ?? "No node that takes events has been heard yet. " + advice)
         refuse(
             core.state.areDisksFull ? Refusal(.notReady) : refusal, on: surface, connection,
             now: now)
+    }
+
+    /// The explanation while a leader of the previous release keeps rules that are too old.
+    private var raiseAdvice: String? {
+        let leader = cluster.nodes.first { node in
+            guard let status = node.status, status.role == .leader else { return false }
+            return node.runsPreviousRelease && status.rules.version < .minimum
+        }
+        return leader.map {
+            "Node \($0.id) leads with an older release, and has not yet raised the log's rules. "
+                + "If this lasts, start all members, or upgrade a voter."
+        }
     }
 
     func carryOut(_ plan: RequestPlan, _ connection: ClientConnection, now: Instant) {

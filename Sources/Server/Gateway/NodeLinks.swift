@@ -181,7 +181,12 @@ final class NodeLinks {
             note(refusal.reason, link)
             return false
         case .status:
-            let status = withNewestMembers(try NodeStatus(payload, bytes.span))
+            var status = withNewestMembers(try NodeStatus(payload, bytes.span))
+            if status.serves, status.rules.version < .minimum {
+                // Without a leader that serves, the gateway adopts no directory and is not ready.
+                status.serves = false
+                if loop.place == 0 { requestRaise(of: link, now: now) }
+            }
             let leader = loop.cluster.leader
             loop.cluster.heard(status, at: now)
             note(status, now: now)
@@ -223,6 +228,16 @@ final class NodeLinks {
         default: throw FrameDefect.kind(kind.rawValue)
         }
         return true
+    }
+
+    /// Asks a leader of the previous release for the rules that this gateway needs.
+    private func requestRaise(of link: OutboundLink, now: Instant) {
+        guard let directory = link.directory else { return }
+        let wall = loop.moment(now).wall
+        let token = directory.tokens.first {
+            $0.kind == .administrator && directory.standing(of: $0.id, at: wall) == .usable
+        }
+        if let token { loop.cluster.requestRaise(of: link.peer, author: token.id, now: now) }
     }
 
     /// Until a leader is heard, the log of this host's node knows the members better than a status.

@@ -77,7 +77,7 @@ extension NodeServer {
                 [("entry", "\(index)")])
         case .yields, .leadsWithDisputedClock: warn(event)
         case .diskLow, .logAhead, .tooLong, .treeDiffers: warn(event)
-        case .compactionsUndone, .logKeyDiffers, .miswritten: warn(event)
+        case .compactionsUndone, .logKeyDiffers, .miswritten, .ownersIntroduced: warn(event)
         case .integrity(let notice): notice.write(to: log)
         case .sealed(let index): log.write(.info, "sealed a segment", [("entry", "\(index)")])
         case .membersChange(let index):
@@ -101,6 +101,14 @@ extension NodeServer {
     /// Logs a warning about the node's peers or environment.
     private func warn(_ event: ReplicaNotice) {
         switch event {
+        case .ownersIntroduced:
+            log.write(
+                .warning, "the upgrade has changed permissions",
+                [
+                    ("effect", "clients and application tokens revise only their own events"),
+                    ("review", "`daybook status` lists who has access to the whole cluster"),
+                    ("details", "docs/reference/older-releases.md"),
+                ])
         case .logKeyDiffers(let peer):
             log.write(
                 .warning, "tlog-key differs from that of a peer",

@@ -100,6 +100,13 @@ struct CompactionLead {
             return .abandon(
                 log.ledger.rules.version.compactsAroundReaders ? .superseded : .operatorRequest)
         }
+        // For a step of `latest` that is open during an upgrade, the previous release drops stops that
+        // have to stay. The run repeats the step.
+        if open.compaction.policy == CompactionPolicy.latest.rawValue, !open.isDone,
+            open.index < log.ledger.rules.since
+        {
+            return .abandon(.superseded)
+        }
         // Nothing is dropped of which any member has a good copy.
         let needsAll = open.compaction.dropsDamaged && !open.isDone
         let voters = needsAll ? log.memberRows.map(\.id) : log.consensus.configuration.voters

@@ -5,8 +5,8 @@ import Records
 import SegmentLog
 
 // Releases side by side. What others speak is known from their handshakes, and frames are written for
-// it. The log keeps its rules until an administrator raises them, which is refused while anybody may
-// not know the new ones.
+// it. The log gets this release's own rules only when an administrator finishes the upgrade, which is
+// refused while anybody may not know them.
 
 extension Administration {
     /// Raises the rules, with `record` as the event of that, once nobody keeps the log from it.
@@ -39,18 +39,7 @@ extension Administration {
                     + "Get another with `daybook token reset --data DIR` on a server, and use that."
             )
         }
-        var filed = FiledRecord(record)
-        filed?.endedTokens = ending
-        let versions = [log.ledger.rules.version, .newest].map {
-            [Setting("rules", number: $0.rawValue)]
-        }
-        filed?.application = ""
-        filed?.changes = SettingChanges(from: versions[0], to: versions[1])
-        var body = filed?.stored ?? record
-        WithdrawalMark.set(in: &body)
-        RecordEncoder.decide(revision: Revision(1), salts: log.salts, at: 0, in: &body)
-        ControlPayload.upgrade(applyRules: LogRules.newest.rawValue).append(to: &body)
-        let index = log.propose(.upgrade, records: 1, body: body, &turn)
+        let index = log.proposeUpgrade(to: .newest, record: record, ending: ending, &turn)
         rulesEntry = index
         // Further commands wait, so that they are judged by the new rules.
         var after: Directory = log.ledger.directory

@@ -27,7 +27,10 @@ extension CompactionRules {
             knownUsers: step.users.map { Set($0) }, keepsWriters: step.keepsWriters,
             settled: step.settled)
         cases = step.cases
-        keepsStops = ledger.rules.version >= .v6 && ledger.rules.since <= step.index
+        // Short digests came with the same rules, and still show them after a later upgrade.
+        keepsStops =
+            step.compaction.shortensDigests
+            || ledger.rules.version >= .v6 && ledger.rules.since <= step.index
         spared = Set(pending.flatMap(\.sequences))
         quotesErasedBefore = removed.last { RecordErasure.isMark($0.mark) }?.index ?? .zero
     }

@@ -14,6 +14,7 @@ extension ReplicatedLog {
             return nil
         }
         guard let entry = entry(at: ledger.applied.next, &turn) else { return nil }
+        let knewOwners = entry.header.kind != .upgrade || ledger.directory.knowsOwners
         do {
             try ledger.apply(entry)
         } catch .index(let damage) {
@@ -29,6 +30,7 @@ extension ReplicatedLog {
         switch entry.header.kind {
         case .upgrade:
             turn.notices.append(.rulesRaised(ledger.rules))
+            if !knewOwners, ledger.directory.knowsOwners { turn.notices.append(.ownersIntroduced) }
             catalogue.namesVoters = ledger.rules.version >= .v2
             turn.hasNews = true
         // Decoding cannot fail: the ledger has just read these records.

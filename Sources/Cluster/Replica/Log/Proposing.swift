@@ -129,7 +129,7 @@ extension ReplicatedLog {
     }
 
     /// Starts serving clients once an entry of this term is committed and applied, unless the node
-    /// is transferring leadership or checking its clock.
+    /// is transferring leadership, checking its clock or raising the rules.
     mutating func startServing(_ turn: inout Turn) {
         guard !serves, leadership != nil, consensus.transferTarget == nil,
             !placement.isCheckingClock(now: turn.now), !awaitsClocks(turn),
@@ -137,6 +137,7 @@ extension ReplicatedLog {
                 || consensus.hasCommittedInTerm
                     && ledger.applied == consensus.lastPosition.index
         else { return }
+        if awaitsRaise { return proposeRaise(&turn) }
         guard resumeClock(&turn) else { return }
         serves = true
         turn.hasNews = true

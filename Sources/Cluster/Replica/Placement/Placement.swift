@@ -203,6 +203,7 @@ extension Replica {
         var fitness = LeaderFitness(
             gateways: UInt16(clamping: log.placement.gateways.count(now: now)))
         fitness.hasOlderGateways = clients.contains { $0.version < .v6 }
+        if log.wantsLeadForRaise { fitness.gateways = .max }
         fitness.isClockWrong = isClockWrong
         fitness.hasYielded = log.placement.policy.recentHandovers(now: now) > 0
         // A peer of an older release sends no reports, and is assumed to be in reach.

@@ -5,6 +5,13 @@ package struct FiledRecord: Sendable {
     /// The high half of the request of a `look` that records a change. From `LogRules.v5` on, it does not expire.
     package static let lastingRequest: UInt64 = 0x6C61_7374_696E_6721
 
+    /// The stored record of an upgrade that no administrator has ordered.
+    package static var automaticUpgrade: [UInt8] {
+        guard let record = FiledRecord("cluster/upgrade", subject: "", writtenBy: "upgrade").stored
+        else { preconditionFailure("the record of an upgrade is too long") }
+        return record
+    }
+
     private let action: String
     private let subject: String
     private let writtenBy: String

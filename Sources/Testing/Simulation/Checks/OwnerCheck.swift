@@ -10,12 +10,10 @@ struct OwnerCheck {
     let log: LogAudit
 
     func check() throws(Violation) {
-        let judgedFrom = judgedFrom
         var owners: [[UInt8]: Poster] = [:]
         // After an expiry a unique_id is anybody's again.
         var unowned: Set<[UInt8]> = log.retention.expiry.touched
         var isThere = [Bool](repeating: false, count: history.contents.count)
-        let firstAsked = firstAsked
         for (sequence, row) in log.rows.enumerated() where !row.isAdministration {
             guard let content = history.content(withDigest: row.digest) else { continue }
             // An anonymous stub has lost its writer, so even that writer's retry is not recognized.
@@ -26,9 +24,7 @@ struct OwnerCheck {
                 if log.retention.anonymous.contains(sequence) { unowned.insert(row.uniqueID) }
                 continue
             }
-            guard firstAsked[content] > judgedFrom, !unowned.contains(row.uniqueID) else {
-                continue
-            }
+            guard !unowned.contains(row.uniqueID) else { continue }
             guard poster.mayRevise(eventOf: owner) else {
                 throw Violation("sequence \(sequence) revises an event of somebody else")
             }
@@ -53,25 +49,5 @@ struct OwnerCheck {
                 throw Violation("what was refused as somebody else's event is in the log")
             }
         }
-    }
-
-    /// The moment from which on events have owners: what was asked for before may have been judged by older
-    /// rules.
-    private var judgedFrom: Int {
-        guard log.upgradeCount > 0 else { return -1 }
-        let raised = history.operations.first { operation in
-            if case .cluster(.rules) = operation.answer { true } else { false }
-        }
-        return raised?.completed ?? .max
-    }
-
-    /// When each content was posted first.
-    private var firstAsked: [Int] {
-        var moments = [Int](repeating: .max, count: history.contents.count)
-        for operation in history.operations {
-            guard case .append(let content, _) = operation.request else { continue }
-            moments[content] = min(moments[content], operation.invoked)
-        }
-        return moments
     }
 }

@@ -31,7 +31,7 @@ extension Simulation {
         case .compactionFailed(_, let reason):
             statistics.cover(reason.contains("clocks") ? .compactionWithheld : .compactionFailed)
         case .compactionAbandoned: statistics.cover(.compactionAbandoned)
-        case .compactionsUndone: break
+        case .compactionsUndone, .ownersIntroduced: break
         case .fetchedWrong: statistics.cover(.fetchedWrong)
         case .rulesRaised: statistics.cover(.rulesRaised)
         case .diskLow(let isLow, free: _): statistics.cover(isLow ? .diskLow : .diskRoomAgain)

@@ -269,7 +269,7 @@ extension Simulation {
         try checkSecrets(audit)
         try checkSchedule(audit)
         cover(audit)
-        guard audit.upgradeCount == (hasReleases ? 1 : 0) else {
+        guard audit.upgradeCount == options.upgradeCount else {
             throw Violation("the rules were raised \(audit.upgradeCount) times")
         }
         try HistoryCheck.check(

@@ -43,7 +43,8 @@ extension Simulation {
         gateway.lastArrival[link.node] = (now, now)
         let client = ClientID(link.number)
         process.clients.append((client, link))
-        process.replica.clientConnected(client, speaking: node.isOld ? .v3 : .newest, &process.turn)
+        process.replica.clientConnected(
+            client, speaking: node.isOld ? Self.previousProtocol : .newest, &process.turn)
         planTurn(node, at: later(20_000))
         gateway.client.opened(node.id, speaking: Self.versions(isOld: node.isOld))
         planTurn(gateway, at: later(20_000))

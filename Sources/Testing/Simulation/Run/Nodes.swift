@@ -1,5 +1,6 @@
 import Bytes
 import Consensus
+import Ledger
 import Maintenance
 import PeerWire
 import Reading
@@ -298,7 +299,7 @@ extension Simulation {
                 throw Violation("node \(node.id) has another tree over \(size) events")
             case .sealed: statistics.sealCount += 1
             case .damaged: history.hasMetDamage = true
-            case .rulesRaised: raisesRules = true
+            case .rulesRaised(let rules) where rules.version == .newest: raisesRules = true
             default: break
             }
         }

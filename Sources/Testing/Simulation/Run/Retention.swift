@@ -30,8 +30,7 @@ extension Simulation {
         case 60..<72:
             let known = workload.held.isEmpty ? workload.uniqueID() : workload.takeHeld()
             return .removeHold(NamedID(uniqueID: known))
-        // Older rules refuse a batch, and no gateway sends one then.
-        case 72..<82 where !options.faults.contains(.upgrade):
+        case 72..<82:
             let ids: [[UInt8]] = (0...workload.random.below(4)).map { _ in
                 workload.random.chance(15)
                     ? workload.held.last ?? workload.idToErase() : workload.idToErase()

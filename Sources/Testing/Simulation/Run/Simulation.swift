@@ -116,7 +116,7 @@ package final class Simulation {
             createdAt: createdAt)
         genesis = Genesis(
             clusterID: cluster, members: founders, administrator: token,
-            rules: options.faults.contains(.upgrade) ? .v1 : .newest
+            rules: options.firstRules
         ).entry(createdAt: createdAt)
         self.random = random
         try found()

@@ -60,8 +60,8 @@ package struct SimulationOptions: Equatable, Sendable {
                 policy: expires ? .expire : .newerThan, keptMicroseconds: 8_000_000,
                 sealsFirst: false)
     }
-    /// Two seeds in five also expire events. Older rules refuse that, and sinks are not checked with it.
-    var expires: Bool { seed % 5 < 2 && !faults.contains(.upgrade) && !hasSinks }
+    /// Two seeds in five also expire events. Sinks are not checked with that.
+    var expires: Bool { seed % 5 < 2 && !hasSinks }
     /// Segments of one step of a compaction.
     var compactionSegments = 8
     /// How long a leader waits for a majority that made the same files.

@@ -2,7 +2,8 @@ import PeerWire
 import Records
 
 // Releases side by side. Every node has the program of this one; an older one says that it speaks the
-// protocol of the release before, and is written to in that.
+// protocol of the release before, and is written to in that. So an older leader, unlike the real one, also
+// raises a log below `LogRules.minimum`: the cluster tests cover the real one.
 
 /// What an operator has done about an upgrade.
 struct UpgradeOperator {
@@ -12,11 +13,30 @@ struct UpgradeOperator {
     var wentBackAt = Instant.zero
 }
 
+extension SimulationOptions {
+    /// The rules of the genesis. Half of the upgrades start from the previous release's, a quarter from
+    /// the rules before those, and the rest from each of the older ones in turn.
+    var firstRules: LogRules {
+        guard faults.contains(.upgrade) else { return .newest }
+        let older = LogRules.allCases.filter { $0 < .minimum }
+        return switch seed % 4 {
+        case 1: older[older.count - 1]
+        case 3: older[Int(seed / 4 % UInt64(older.count - 1))]
+        default: .minimum
+        }
+    }
+
+    /// The UPGRADE entries at the end of a run: the automatic one, and the operator's.
+    var upgradeCount: Int { [LogRules.minimum, .newest].count { firstRules < $0 } }
+}
+
 extension Simulation {
+    static let previousProtocol: PeerVersion = LogRules.minimum.spoken
+
     var hasReleases: Bool { options.faults.contains(.upgrade) }
 
     static func versions(isOld: Bool) -> ClosedRange<UInt16> {
-        isOld ? PeerVersion.v3.rawValue...PeerVersion.v3.rawValue : PeerVersion.spoken
+        isOld ? previousProtocol.rawValue...previousProtocol.rawValue : PeerVersion.spoken
     }
 
     /// What the node makes of it: an older one knows no newer version, and speaks none.

@@ -1,0 +1,51 @@
+import Consensus
+import Ledger
+import Records
+import SegmentLog
+
+// Raises a log below `LogRules.minimum`, so that no other code has to run under older rules.
+//
+// 1. A new leader applies its whole log. If the rules are too old, it proposes an UPGRADE entry, and
+//    serves only once that is applied. A majority suffices, because every peer that it speaks with
+//    knows those rules. If the entry is lost, the next leader proposes another.
+// 2. Until a node has applied the entry, it only repairs its files and carries out the compactions
+//    that the log has ordered. Its other background work waits.
+// 3. A leader of the previous release does not raise its log. Gateways ask it to
+//    (`ClusterClient.requestRaise`), but it refuses while a member is down. So its followers also
+//    report more gateways than it can have, and it hands over to one of them within seconds.
+
+extension ReplicatedLog {
+    /// Whether the applied log has rules under which this release does not serve.
+    var awaitsRaise: Bool { ledger.rules.version < .minimum }
+
+    /// Whether this node should take over from a leader that does not raise the log by itself.
+    var wantsLeadForRaise: Bool {
+        guard awaitsRaise, let leader = consensus.leader, leader != identity.nodeID else {
+            return false
+        }
+        return speakers.version(of: leader) == LogRules.minimum.spoken
+    }
+
+    /// Proposes the raise, unless an entry that may be the raise is still to be applied.
+    mutating func proposeRaise(_ turn: inout Turn) {
+        guard ledger.applied == consensus.lastPosition.index else { return }
+        proposeUpgrade(to: .minimum, record: FiledRecord.automaticUpgrade, &turn)
+    }
+
+    /// Proposes an UPGRADE entry. `record` is its event, which gets the old and the new rules.
+    @discardableResult
+    mutating func proposeUpgrade(
+        to rules: LogRules, record: [UInt8], ending tokens: [TokenID] = [], _ turn: inout Turn
+    ) -> LogIndex {
+        let versions = [ledger.rules.version, rules].map { [Setting("rules", number: $0.rawValue)] }
+        var filed = FiledRecord(record)
+        filed?.endedTokens = tokens
+        filed?.application = ""
+        filed?.changes = SettingChanges(from: versions[0], to: versions[1])
+        var body = filed?.stored ?? record
+        if rules.endsTokensWithMakers { WithdrawalMark.set(in: &body) }
+        RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
+        ControlPayload.upgrade(applyRules: rules.rawValue).append(to: &body)
+        return propose(.upgrade, records: 1, body: body, &turn)
+    }
+}
