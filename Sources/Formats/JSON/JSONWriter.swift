@@ -133,6 +133,13 @@ package struct JSONObjectWriter {
         JSONWriter.append(value, to: &output)
     }
 
+    /// Appends the members of a literal.
+    package mutating func members(of object: JSONObject, to output: inout [UInt8]) {
+        guard !object.isEmpty else { return }
+        comma(to: &output)
+        output.append(contentsOf: object.jsonBytes.dropFirst().dropLast())
+    }
+
     /// Ends the object.
     package func close(to output: inout [UInt8]) { output.append(UInt8(ascii: "}")) }
 

@@ -11,11 +11,16 @@ package import Records
 package protocol StatusValue: Equatable, Sendable {
     /// Returns nil if the node is of another type.
     static func read(_ node: Int, in json: JSONAnswer) -> Self?
-    func appendJSON(to output: inout [UInt8])
+    /// The value to write. Optionals are no `JSONValue` themselves, because literals leave nil out.
+    var jsonValue: any JSONValue { get }
+}
+
+extension StatusValue where Self: JSONValue {
+    package var jsonValue: any JSONValue { self }
 }
 
 /// A JSON object in the cluster's status.
-package protocol StatusObject: StatusValue {
+package protocol StatusObject: StatusValue, JSONValue {
     init()
     /// Passes each member to the coder, in the order of the response.
     mutating func code(_ coder: inout some StatusCoder)
@@ -40,15 +45,13 @@ extension StatusCoder {
 }
 
 private struct StatusWriter: StatusCoder {
-    var output: [UInt8] = []
-    var object: JSONObjectWriter
+    var object: JSONObject = [:]
 
     mutating func member<Value: StatusValue>(
         _ name: StaticString, _ value: inout Value, unless omitted: Value?
     ) {
         if let omitted, value == omitted { return }
-        object.name(name, to: &output)
-        value.appendJSON(to: &output)
+        object.add(name.description, value.jsonValue)
     }
 }
 
@@ -74,17 +77,12 @@ extension StatusObject {
     }
 
     package func appendJSON(to output: inout [UInt8]) {
-        var (value, writer) = (self, StatusWriter(object: JSONObjectWriter(to: &output)))
+        var (value, writer) = (self, StatusWriter())
         value.code(&writer)
-        output += writer.output
-        writer.object.close(to: &output)
+        writer.object.appendJSON(to: &output)
     }
 
-    package var json: [UInt8] {
-        var output: [UInt8] = []
-        appendJSON(to: &output)
-        return output
-    }
+    package var json: [UInt8] { jsonBytes }
 }
 
 extension Bool: StatusValue {
@@ -108,7 +106,7 @@ extension String: StatusValue {
 }
 
 /// One of a fixed set of words.
-package protocol StatusWord: StatusValue, CaseIterable, RawRepresentable<String> {}
+package protocol StatusWord: StatusValue, JSONValue, CaseIterable, RawRepresentable<String> {}
 
 extension StatusWord {
     package static func read(_ node: Int, in json: JSONAnswer) -> Self? {
@@ -130,24 +128,12 @@ extension Optional: StatusValue where Wrapped: StatusValue {
         return json.document.kind(node) == .null ? .some(.none) : .none
     }
 
-    package func appendJSON(to output: inout [UInt8]) {
-        guard let self else { return JSONWriter.appendNull(to: &output) }
-        self.appendJSON(to: &output)
-    }
+    package var jsonValue: any JSONValue { self?.jsonValue ?? RawJSON.null }
 }
 
-extension Array: StatusValue where Element: StatusValue {
+extension Array: StatusValue where Element: StatusValue & JSONValue {
     package static func read(_ node: Int, in json: JSONAnswer) -> [Element]? {
         guard json.document.kind(node) == .array else { return nil }
         return json.elements(of: node).compactMap { Element.read($0, in: json) }
-    }
-
-    package func appendJSON(to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for element in self {
-            array.element(to: &output)
-            element.appendJSON(to: &output)
-        }
-        array.close(to: &output)
     }
 }

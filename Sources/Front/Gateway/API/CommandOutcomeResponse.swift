@@ -90,9 +90,7 @@ package enum CommandOutcomeResponse {
         if case .erased(let count) = reply, case .erasedRecords(let body) = command.reveal {
             return .json(body(count, state.erasedThrough))
         }
-        var body: [UInt8] = []
-        RetentionJSON.append(reply, secret: nil, erasedThrough: state.erasedThrough, to: &body)
-        return .json(body)
+        return .json(RetentionJSON.json(reply, secret: nil, erasedThrough: state.erasedThrough))
     }
 
     private static func uniqueIDError(_ kind: ParameterFault.Kind, _ detail: String) -> Refusal {

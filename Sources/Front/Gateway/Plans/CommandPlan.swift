@@ -1,4 +1,4 @@
-import JSON
+package import JSON
 import Ledger
 package import Records
 
@@ -16,7 +16,7 @@ package struct CommandPlan: Sendable {
         case rules
         /// A closure that builds the response body from the number of erased records and the log
         /// index of the newest erasure.
-        case erasedRecords(@Sendable (UInt64, LogIndex) -> [UInt8])
+        case erasedRecords(@Sendable (UInt64, LogIndex) -> JSONObject)
         /// The named monitor, with the times after `at` when its job is due.
         case monitor(String, at: Timestamp, warning: String? = nil)
         /// The tokens that the user created and that are still valid at the time `at`.

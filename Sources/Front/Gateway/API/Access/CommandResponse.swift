@@ -1,3 +1,4 @@
+import JSON
 package import Ledger
 import Records
 
@@ -62,7 +63,7 @@ package enum CommandResponse {
                 id, kind: row.kind, text: secret, expiresAt: state.directory?.token(id)?.expiresAt,
                 to: &output)
         } else {
-            RetentionJSON.append(reply, secret: secret, to: &output)
+            RetentionJSON.json(reply, secret: secret).appendJSON(to: &output)
         }
     }
 

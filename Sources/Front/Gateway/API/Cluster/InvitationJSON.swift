@@ -54,9 +54,9 @@ enum InvitationJSON {
         object.member("invited", node.isInvited, to: &body)
         object.member("reachable", node.isReachable, to: &body)
         object.name("lag_entries", to: &body)
-        node.lagEntries.flatMap(\.self).appendJSON(to: &body)
+        node.lagEntries.flatMap(\.self).orNull.appendJSON(to: &body)
         object.name("link_error", to: &body)
-        node.linkError.appendJSON(to: &body)
+        node.linkError.orNull.appendJSON(to: &body)
         object.close(to: &body)
     }
 }

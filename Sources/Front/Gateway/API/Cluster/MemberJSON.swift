@@ -61,7 +61,7 @@ enum MemberJSON {
         object.member("durable_index", member.durable.value, to: &output)
         let lag: UInt64 = lastIndex.value - min(member.durable.value, lastIndex.value)
         object.name("lag_entries", to: &output)
-        (member.durable > .zero ? Optional(lag) : nil).appendJSON(to: &output)
+        (member.durable > .zero ? Optional(lag) : nil).orNull.appendJSON(to: &output)
         object.member("position_known", member.durable > .zero, to: &output)
         object.close(to: &output)
     }

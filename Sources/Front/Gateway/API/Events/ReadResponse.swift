@@ -100,7 +100,7 @@ package enum ReadResponse {
                 output.append(contentsOf: row)
             }
             JSONWriter.appendRaw("]", to: &output)
-            missing.append(in: &object, to: &output)
+            object.members(of: missing.json, to: &output)
             object.close(to: &output)
         }
         return Response(

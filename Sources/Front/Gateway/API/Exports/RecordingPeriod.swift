@@ -159,16 +159,9 @@ struct RecordingPeriod: SliceReport {
 
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         guard !isMalformed else { throw Refusal(.applicationCrash, "A node sent a malformed row.") }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        if let time = result.since {
-            object.member("recorded_since", RFC3339.text(time), to: &body)
-        }
-        if let time = result.until {
-            object.member("recorded_until", RFC3339.text(time), to: &body)
-        }
-        object.member("notes", isComplete ? notes : [], to: &body)
-        object.close(to: &body)
-        return .json(body)
+        return .json([
+            "recorded_since": result.since, "recorded_until": result.until,
+            "notes": isComplete ? notes : [],
+        ])
     }
 }

@@ -79,13 +79,15 @@ enum DismissalRoutes {
                 subject.dismissal(subject.mark, problem, through: sequence, isPastOnly: isPastOnly),
                 "dismiss", subject,
                 problem, by: credential, id,
-                result: run == nil ? withoutRuns : #"{"dismissed":true,"has_runs":true}"#)
+                result: run == nil ? withoutRuns : ["dismissed": true, "has_runs": true])
         }
     }
 
-    private static let withoutRuns: String =
-        #"{"dismissed":true,"has_runs":false,"warning":"No run has these names, "#
-        + #"so no problem was hidden. Compare them with GET /v1/scripts."}"#
+    private static let withoutRuns: JSONObject = [
+        "dismissed": true, "has_runs": false,
+        "warning":
+            "No run has these names, so no problem was hidden. Compare them with GET /v1/scripts.",
+    ]
 
     static let undismiss: Route = .init(
         [.post], "/v1/scripts/undismiss", summary: "Show a dismissed problem of a script again",
@@ -96,7 +98,7 @@ enum DismissalRoutes {
         let problem: ScriptProblem = try problem(&request.parameters)
         return plan(
             .undismiss(script: subject.mark, problem), "undismiss", subject, problem,
-            by: request.credential, request.commandID(bytes), result: #"{"dismissed":false}"#)
+            by: request.credential, request.commandID(bytes), result: ["dismissed": false])
     }
 
     static let retire: Route = .init(
@@ -116,7 +118,7 @@ enum DismissalRoutes {
             let mark: UInt64 = Dismissal.retirementMark(of: subject.mark)
             return plan(
                 subject.dismissal(mark, .overdue, through: run), "retire",
-                subject, nil, by: credential, id, result: #"{"retired":true}"#)
+                subject, nil, by: credential, id, result: ["retired": true])
         }
     }
 
@@ -129,7 +131,7 @@ enum DismissalRoutes {
         return plan(
             .undismiss(script: Dismissal.retirementMark(of: subject.mark), .overdue), "unretire",
             subject, nil, by: request.credential, request.commandID(bytes),
-            result: #"{"retired":false}"#)
+            result: ["retired": false])
     }
 
     /// Events that an administrator's token wrote may have no application.
@@ -194,25 +196,22 @@ enum DismissalRoutes {
 
     private static func plan(
         _ change: MonitorChange, _ verb: String, _ subject: Subject, _ problem: ScriptProblem?,
-        by credential: Credential, _ id: Identifier, result: String
+        by credential: Credential, _ id: Identifier, result: JSONObject
     ) -> RequestPlan {
-        var details: [UInt8] = []
-        var object = JSONObjectWriter(to: &details)
-        if let problem { object.member("problem", problem.slug, to: &details) }
+        var details: JSONObject = ["problem": problem?.slug]
         if case .dismiss(let dismissal) = change {
-            object.member("sequence", dismissal.through.value, to: &details)
-            if dismissal.isPastOnly { object.member("past_only", true, to: &details) }
+            details += [
+                "sequence": dismissal.through.value, "past_only": dismissal.isPastOnly ? true : nil,
+            ]
         }
-        if subject.hostName != nil {
-            object.member("job", text(ofMark: subject.mark), to: &details)
-        }
-        object.close(to: &details)
+        if subject.hostName != nil { details.add("job", text(ofMark: subject.mark)) }
         return .command(
             CommandPlan(
                 command: DirectoryCommand(
                     request: id, author: credential.id, change: .directory(.monitor(change))),
                 record: AuditRecord.encode(
-                    "scripts/\(verb)", text(ofMark: subject.key.mark()), details, by: credential),
-                surface: .native, then: .respond(.json(Array(result.utf8)))))
+                    "scripts/\(verb)", text(ofMark: subject.key.mark()), details.jsonBytes,
+                    by: credential),
+                surface: .native, then: .respond(.json(result))))
     }
 }

@@ -55,56 +55,29 @@ struct IncidentPage: SliceReport {
     }
 
     /// With the runs that were read so far.
-    var json: [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.name("incidents", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for incident in incidents {
-            array.element(to: &output)
-            append(incident, to: &output)
-        }
-        array.close(to: &output)
-        object.member("open", UInt64(openCount), to: &output)
-        if runs.hasGaps { object.member("damaged", true, to: &output) }
-        if hasMore, let last = incidents.last { object.member("next", last.id, to: &output) }
-        object.close(to: &output)
-        return output
+    var json: JSONObject {
+        [
+            "incidents": incidents.map { json($0) }, "open": openCount,
+            "damaged": runs.hasGaps ? true : nil, "next": hasMore ? incidents.last?.id : nil,
+        ]
     }
 
-    private func append(_ incident: Incident, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        let cause: IncidentCause = incident.cause
-        object.member("id", incident.id, to: &output)
-        object.member("monitor", incident.monitorName, to: &output)
-        object.member("problem", incident.key.problem.slug, to: &output)
-        object.member("state", incident.closure == nil ? "open" : "closed", to: &output)
-        let times: [(StaticString, Timestamp?)] = [
-            ("opened_at", incident.openedAt), ("closed_at", incident.closure?.time),
-            ("notified_at", incident.announcedAt), ("due_at", cause.dueAt),
+    private func json(_ incident: Incident) -> JSONObject {
+        let (cause, closure) = (incident.cause, incident.closure)
+        return [
+            "id": incident.id, "monitor": incident.monitorName,
+            "problem": incident.key.problem.slug, "state": closure == nil ? "open" : "closed",
+            "opened_at": incident.openedAt, "closed_at": closure?.time,
+            "notified_at": incident.announcedAt, "due_at": cause.dueAt,
+            "ending": closure?.ending.slug, "count": cause.count > 0 ? cause.count : nil,
+            "usual_seconds": ScriptJSON.duration(unlessZero: cause.usualMicroseconds),
+            "limit_seconds": ScriptJSON.duration(unlessZero: cause.limitMicroseconds),
+            "recent_seconds": ScriptJSON.duration(unlessZero: cause.recentMicroseconds),
+            "run": json(run: cause.run), "closing_run": json(run: closure?.run),
         ]
-        for case (let name, let time?) in times {
-            object.member(name, RFC3339.text(time), to: &output)
-        }
-        if let closure = incident.closure {
-            object.member("ending", closure.ending.slug, to: &output)
-        }
-        if cause.count > 0 { object.member("count", UInt64(cause.count), to: &output) }
-        let durations: [(StaticString, UInt64)] = [
-            ("usual_seconds", cause.usualMicroseconds), ("limit_seconds", cause.limitMicroseconds),
-            ("recent_seconds", cause.recentMicroseconds),
-        ]
-        for (name, microseconds) in durations where microseconds > 0 {
-            object.duration(name, microseconds, to: &output)
-        }
-        let named: [(StaticString, Sequence?)] = [
-            ("run", cause.run), ("closing_run", incident.closure?.run),
-        ]
-        for case (let name, let sequence?) in named {
-            guard let run = runs[sequence] else { continue }
-            object.name(name, to: &output)
-            RunJSON.append(run, to: &output)
-        }
-        object.close(to: &output)
+    }
+
+    private func json(run sequence: Sequence?) -> JSONObject? {
+        sequence.flatMap { runs[$0] }.map { RunJSON.json($0) }
     }
 }

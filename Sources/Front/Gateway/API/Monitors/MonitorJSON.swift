@@ -59,98 +59,60 @@ struct MonitorJSON {
         for incident in book.incidents.open { openCounts[incident.key.monitor, default: 0] += 1 }
     }
 
-    func list(for caller: ObjectReach) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.name("monitors", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for row in book.monitors where caller.covers(.monitor(row.definition.rule)) {
-            array.element(to: &output)
-            append(row, to: &output)
-        }
-        array.close(to: &output)
-        object.member("evaluated", book.leaseRecord.until != .absent, to: &output)
-        object.close(to: &output)
-        return output
+    func list(for caller: ObjectReach) -> JSONObject {
+        let rows = book.monitors.filter { caller.covers(.monitor($0.definition.rule)) }
+        return ["monitors": rows.map { json($0) }, "evaluated": book.leaseRecord.until != .absent]
     }
 
-    func append(_ row: MonitorRow, warning: String? = nil, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        Self.append(row.definition, in: &object, to: &output)
-        object.member("id", row.id, to: &output)
-        object.member("reach", row.definition.rule.reach.slug, to: &output)
-        object.member("created_at", RFC3339.text(row.createdAt), to: &output)
-        object.member("changed_at", RFC3339.text(row.changedAt), to: &output)
-        if let until = row.mutedUntil, row.isMuted(at: now) {
-            object.member("muted_until", RFC3339.text(until), to: &output)
-        }
-        if let rows = quietTimes[row.id] {
-            object.name("quiet_times", to: &output)
-            var array = JSONArrayWriter(to: &output)
-            for quiet in rows {
-                array.element(to: &output)
-                QuietTimeJSON.append(quiet, now: now, state.zones, to: &output)
+    func json(_ row: MonitorRow, warning: String? = nil) -> JSONObject {
+        let rule = row.definition.rule
+        let hints = [("query", rule.query), ("failed query", rule.failedQuery)]
+            .compactMap { name, query in
+                TypedQuery.remark(onStored: query).map { "\(name): \($0)" }
             }
-            array.close(to: &output)
-        }
-        LastDeliveryJSON.addMail(
-            to: row.definition.delivery.targets, state, in: &object, to: &output)
-        if let warning { object.member("warning", warning, to: &output) }
-        object.member("open_incidents", openCounts[row.id] ?? 0, to: &output)
-        appendDueTimes(of: row.definition.rule, in: &object, to: &output)
-        if let coverage = row.coverage {
-            Self.append(coverage, of: row.definition.rule, now: now, in: &object, to: &output)
-        }
-        let hints = [
-            ("query", row.definition.rule.query), ("failed query", row.definition.rule.failedQuery),
+        var object = Self.json(row.definition)
+        object += [
+            "id": row.id, "reach": rule.reach.slug, "created_at": row.createdAt,
+            "changed_at": row.changedAt, "muted_until": row.isMuted(at: now) ? row.mutedUntil : nil,
+            "quiet_times": quietTimes[row.id]?.map {
+                QuietTimeJSON.json($0, now: now, state.zones)
+            },
+            "mail_deliveries": LastDeliveryJSON.mail(to: row.definition.delivery.targets, state),
+            "warning": warning, "open_incidents": openCounts[row.id, default: 0],
         ]
-        .compactMap { name, query in TypedQuery.remark(onStored: query).map { "\(name): \($0)" } }
-        if !hints.isEmpty { object.member("hint", hints.joined(separator: "; "), to: &output) }
-        if let error = fault(in: row.definition.rule) { object.member("error", error, to: &output) }
-        object.close(to: &output)
+        object += dueTimes(of: rule)
+        object += [
+            "watches": row.coverage.map { Self.json($0, of: rule, now: now) },
+            "hint": hints.isEmpty ? nil : hints.joined(separator: "; "), "error": fault(in: rule),
+        ]
+        return object
     }
 
-    /// Appends the member `watches`.
-    static func append(
-        _ coverage: MonitorCoverage, of rule: MonitorRule, now: Timestamp,
-        in parent: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
-        parent.name("watches", to: &output)
-        var object = JSONObjectWriter(to: &output)
-        object.member("scheduled", UInt64(coverage.scheduled), to: &output)
-        object.member("unscheduled", UInt64(coverage.unscheduled), to: &output)
+    static func json(_ coverage: MonitorCoverage, of rule: MonitorRule, now: Timestamp)
+        -> JSONObject
+    {
+        [
+            "scheduled": coverage.scheduled, "unscheduled": coverage.unscheduled,
+            "summary": summary(of: coverage, rule),
+            "waits_until": coverage.waitsUntil.flatMap { now < $0 ? $0 : nil },
+        ]
+    }
+
+    private static func summary(of coverage: MonitorCoverage, _ rule: MonitorRule) -> String? {
         let (watched, others) = (Int(coverage.scheduled), Int(coverage.unscheduled))
-        let unlearned: String = Counted.text(others, "other job runs", "other jobs run")
         if watched > 0 {
-            let summary: String =
-                "whether \(Counted.text(watched, "job runs", "jobs run")) on time"
+            let unlearned = Counted.text(others, "other job runs", "other jobs run")
+            return "whether \(Counted.text(watched, "job runs", "jobs run")) on time"
                 + (others > 0 ? "; it has not learned yet when \(unlearned)" : "")
-            object.member("summary", summary, to: &output)
-        } else if others > 0, rule.schedule != .observed {
-            let summary: String = "only whether any job runs, because all had stopped long before"
-            object.member("summary", summary, to: &output)
-        } else if rule.schedule != .none {
-            let cause: String =
-                others > 0
-                ? "none is known yet for its \(Counted.text(others, "job"))"
-                : "it has no active job"
-            object.member(
-                "summary", "no schedule, so it cannot report a missed run: \(cause)", to: &output)
         }
-        if let end = coverage.waitsUntil, now < end {
-            object.member("waits_until", RFC3339.text(end), to: &output)
+        if others > 0, rule.schedule != .observed {
+            return "only whether any job runs, because all had stopped long before"
         }
-        object.close(to: &output)
-    }
-
-    /// The definition for an administrative record.
-    static func details(of definition: MonitorDefinition) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        append(definition, in: &object, to: &output)
-        object.close(to: &output)
-        return output
+        guard rule.schedule != .none else { return nil }
+        let cause =
+            others > 0
+            ? "none is known yet for its \(Counted.text(others, "job"))" : "it has no active job"
+        return "no schedule, so it cannot report a missed run: \(cause)"
     }
 
     /// The zone in which a rule's schedule is read.
@@ -159,14 +121,11 @@ struct MonitorJSON {
         return (state.directory?.application(rule.application)?.times ?? TimeConventions()).timeZone
     }
 
-    private func appendDueTimes(
-        of rule: MonitorRule, in object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        guard case .cron(let text, _) = rule.schedule else { return }
+    private func dueTimes(of rule: MonitorRule) -> JSONObject {
+        guard case .cron(let text, _) = rule.schedule else { return [:] }
         let name: String = Self.zoneName(of: rule, state)
-        object.member("time_zone_in_effect", name, to: &output)
         guard let zone = state.zones[name], let cron = try? CronExpression(parsing: text) else {
-            return
+            return ["time_zone_in_effect": name]
         }
         var times: [Timestamp] = []
         while times.count < Self.dueTimeCount,
@@ -174,7 +133,7 @@ struct MonitorJSON {
         {
             times.append(due)
         }
-        object.member("next_due", times.map { RFC3339.text($0) }, to: &output)
+        return ["time_zone_in_effect": name, "next_due": times]
     }
 
     /// Why this gateway cannot read the rule, which a gateway of another release or host accepted.
@@ -188,39 +147,31 @@ struct MonitorJSON {
     }
 
     /// The members that a request can set, so that sending them again changes nothing.
-    private static func append(
-        _ definition: MonitorDefinition, in object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        let (rule, delivery): (MonitorRule, MonitorDelivery) = (
-            definition.rule, definition.delivery
-        )
-        object.member("name", definition.name, to: &output)
-        if rule.reach == .own { object.member("application", rule.application, to: &output) }
-        object.member("query", rule.query, to: &output)
-        object.member("failed_query", rule.failedQuery, to: &output)
-        object.member("per", rule.grouping.slug, to: &output)
+    static func json(_ definition: MonitorDefinition) -> JSONObject {
+        let (rule, delivery) = (definition.rule, definition.delivery)
+        var object: JSONObject = [
+            "name": definition.name, "application": rule.reach == .own ? rule.application : nil,
+            "query": rule.query, "failed_query": rule.failedQuery, "per": rule.grouping.slug,
+        ]
         switch rule.schedule {
         case .cron(let expression, let zone):
-            object.member("cron", expression, to: &output)
-            if !zone.isEmpty { object.member("time_zone", zone, to: &output) }
-        case .interval(let seconds): object.member("interval_seconds", UInt64(seconds), to: &output)
+            object += ["cron": expression, "time_zone": zone.isEmpty ? nil : zone]
+        case .interval(let seconds): object.add("interval_seconds", seconds)
         case .none, .observed: break
         }
-        object.member("observed_schedule", rule.schedule == .observed, to: &output)
-        let durations: [(name: StaticString, seconds: UInt32)] = [
+        object.add("observed_schedule", rule.schedule == .observed)
+        let durations = [
             ("grace_seconds", rule.graceSeconds), ("max_duration_seconds", rule.maxDurationSeconds),
             ("reminder_seconds", delivery.reminderSeconds),
         ]
-        for (name, seconds) in durations where seconds > 0 {
-            object.member(name, UInt64(seconds), to: &output)
-        }
-        object.member("failures", UInt64(rule.failures), to: &output)
-        object.member("misses", UInt64(rule.misses), to: &output)
-        object.member("hung", rule.checks.contains(.hung), to: &output)
-        object.member("slower", rule.checks.contains(.slower), to: &output)
-        object.member("targets", delivery.targets, to: &output)
-        if !delivery.sender.isEmpty { object.member("from", delivery.sender, to: &output) }
-        object.member("include_notes", delivery.includesNotes, to: &output)
+        for (name, seconds) in durations where seconds > 0 { object.add(name, seconds) }
+        object += [
+            "failures": rule.failures, "misses": rule.misses, "hung": rule.checks.contains(.hung),
+            "slower": rule.checks.contains(.slower), "targets": delivery.targets,
+            "from": delivery.sender.isEmpty ? nil : delivery.sender,
+            "include_notes": delivery.includesNotes,
+        ]
+        return object
     }
 }
 

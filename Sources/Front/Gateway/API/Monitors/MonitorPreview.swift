@@ -54,45 +54,24 @@ struct MonitorPreview: SliceReport {
 
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         if let failure = rehearsal.failure { throw Refusal(.applicationCrash, failure) }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        let dueTimes: [Timestamp] = rehearsal.dueTimes(count: Self.dueTimeCount)
-        object.member("next_due", dueTimes.map { RFC3339.text($0) }, to: &body)
-        object.member("days", UInt64(rehearsal.days), to: &body)
-        object.member("runs", UInt64(rehearsal.runCount), to: &body)
-        object.member("scripts", UInt64(rehearsal.scriptCount), to: &body)
-        object.name("incidents", to: &body)
-        var counts = JSONObjectWriter(to: &body)
+        var counts: JSONObject = [:]
         for problem in ScriptProblem.allCases {
-            counts.name(problem.slug, to: &body)
-            JSONWriter.append(UInt64(rehearsal.incidentCounts[problem] ?? 0), to: &body)
+            counts.add(problem.slug, rehearsal.incidentCounts[problem, default: 0])
         }
-        counts.close(to: &body)
-        object.name("examples", to: &body)
-        appendExamples(to: &body)
-        if rehearsal.isComplete {
-            MonitorJSON.append(rehearsal.coverage, of: rule, now: .absent, in: &object, to: &body)
+        let examples: [JSONObject] = rehearsal.examples.map {
+            [
+                "problem": $0.problem.slug, "at": $0.time,
+                "script_name": $0.scriptName.map(ScriptJSON.text),
+                "host_name": $0.hostName.map(ScriptJSON.text),
+            ]
         }
-        object.member("complete", rehearsal.isComplete, to: &body)
-        object.close(to: &body)
-        return .json(body)
-    }
-
-    private func appendExamples(to body: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &body)
-        for example in rehearsal.examples {
-            array.element(to: &body)
-            var object = JSONObjectWriter(to: &body)
-            object.member("problem", example.problem.slug, to: &body)
-            object.member("at", RFC3339.text(example.time), to: &body)
-            if let name = example.scriptName {
-                object.member("script_name", String(decoding: name, as: UTF8.self), to: &body)
-            }
-            if let name = example.hostName {
-                object.member("host_name", String(decoding: name, as: UTF8.self), to: &body)
-            }
-            object.close(to: &body)
-        }
-        array.close(to: &body)
+        let coverage =
+            rehearsal.isComplete
+            ? MonitorJSON.json(rehearsal.coverage, of: rule, now: .absent) : nil
+        return .json([
+            "next_due": rehearsal.dueTimes(count: Self.dueTimeCount), "days": rehearsal.days,
+            "runs": rehearsal.runCount, "scripts": rehearsal.scriptCount, "incidents": counts,
+            "examples": examples, "watches": coverage, "complete": rehearsal.isComplete,
+        ])
     }
 }

@@ -9,22 +9,14 @@ enum MonitorResponse {
     static func current(
         _ row: MonitorRow, at time: Timestamp, warning: String? = nil, _ state: GatewayState
     ) -> Response {
-        var body: [UInt8] = []
-        MonitorJSON(at: time, state).append(row, warning: warning, to: &body)
-        return .json(body)
+        .json(MonitorJSON(at: time, state).json(row, warning: warning))
     }
 
     static func notFound(_ requestID: String) -> Response {
         .problem(404, "no-such-monitor", "No monitor has this name.", requestID)
     }
 
-    static func queued(_ targets: [String]) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("queued", targets, to: &body)
-        object.close(to: &body)
-        return .json(body)
-    }
+    static func queued(_ targets: [String]) -> Response { .json(["queued": targets]) }
 
     /// The response to the leader's reply; nil for other commands, and for outcomes that all share.
     static func response(

@@ -1,6 +1,7 @@
 import Bytes
 import ExportFormat
 import HTTPWire
+import JSON
 import Ledger
 import Records
 
@@ -23,7 +24,7 @@ enum MonitorRoutes {
             replacing: nil, &request, bytes, state)
         return plan(
             .create(definition), of: definition.name, auditedAs: "monitors/create",
-            details: MonitorJSON.details(of: definition), &request, bytes)
+            details: MonitorJSON.json(definition).jsonBytes, &request, bytes)
     }
 
     static let index: Route = .init(
@@ -67,7 +68,7 @@ enum MonitorRoutes {
                 replacing: row.definition, &request, bytes, state)
             return plan(
                 .update(definition), of: row.name, auditedAs: "monitors/update",
-                details: MonitorJSON.details(of: definition), &request, bytes)
+                details: MonitorJSON.json(definition).jsonBytes, &request, bytes)
         })
 
     static let test: Route = .init(

@@ -46,21 +46,12 @@ package struct MonitorTrial: Sendable {
 
     /// nil while it is worth waiting longer.
     package func response(afterNanoseconds waited: UInt64, _ state: GatewayState) -> Response? {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("queued", recipients.map(\.target), to: &body)
-        object.name("results", to: &body)
-        var array = JSONArrayWriter(to: &body)
+        var results: [JSONObject] = []
         for recipient in recipients {
             guard let result = result(for: recipient, waited, state) else { return nil }
-            array.element(to: &body)
-            body += AuditRecord.details([
-                "target": recipient.target, "state": result.state, "text": result.text,
-            ])
+            results.append(["target": recipient.target, "state": result.state, "text": result.text])
         }
-        array.close(to: &body)
-        object.close(to: &body)
-        return .json(body)
+        return .json(["queued": recipients.map(\.target), "results": results])
     }
 
     private func result(

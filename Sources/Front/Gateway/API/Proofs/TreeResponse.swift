@@ -1,3 +1,4 @@
+import JSON
 import PeerWire
 import Records
 
@@ -49,7 +50,7 @@ enum TreeResponse {
         _ fetched: Fetched?, requestID: String, _ state: GatewayState
     ) -> Response {
         switch fetched?.outcome {
-        case .found: .json(Array(#"{"anchored":true}"#.utf8))
+        case .found: .json(["anchored": true])
         case .absent:
             .problem(
                 404, "not-in-tree",

@@ -1,4 +1,5 @@
 import ExportFormat
+import JSON
 import PeerWire
 import Records
 
@@ -50,9 +51,8 @@ struct ReplayOutput: Sendable {
         guard form.isEventStream, cursor.range.form == .export, !cursor.hasExpiredRows,
             let horizon = cursor.horizon
         else { return }
-        var bytes: [UInt8] = Array("event: expired\ndata: ".utf8)
-        horizon.append(to: &bytes)
-        send(bytes + [0x0A, 0x0A], now: now, &actions)
+        let event = "event: expired\ndata: \(horizon.json().jsonText)\n\n"
+        send(Array(event.utf8), now: now, &actions)
     }
 
     /// When the next sign of life is due; nil if the format has none.

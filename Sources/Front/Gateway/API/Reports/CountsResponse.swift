@@ -112,94 +112,70 @@ struct CountsResponse {
             } else {
                 "Counted."
             }
+        var data = SumJSON.json(0, of: aggregate.total(), isBasic: aggregate.isBasic)
+        if !listed.isEmpty { data += valueLists }
+        data += [
+            "buckets": buckets(keys, groups: aggregate.buckets),
+            "complete": searched == nil && overflowed.isEmpty,
+            "too_many_values": overflowed.isEmpty ? nil : overflowed,
+            "as_of": AsOfParameter.json(end: pastEnd),
+            "searched": searched.map(SearchResponse.json(searched:)),
+            "expired": horizon?.json(missing),
+        ]
+        data += missing.json
         var body: [UInt8] = []
         Envelope.appendSuccess(
-            message: message, views: views, requestID: requestID, to: &body
-        ) { output in
-            var object = JSONObjectWriter(to: &output)
-            SumJSON.append(
-                0, of: aggregate.total(), isBasic: aggregate.isBasic, in: &object, to: &output)
-            if !listed.isEmpty { appendValues(in: &object, to: &output) }
-            appendBuckets(keys, groups: aggregate.buckets, in: &object, to: &output)
-            object.member("complete", searched == nil && overflowed.isEmpty, to: &output)
-            if !overflowed.isEmpty { object.member("too_many_values", overflowed, to: &output) }
-            AsOfParameter.append(end: pastEnd, in: &object, to: &output)
-            if let searched { SearchResponse.append(searched, in: &object, to: &output) }
-            horizon?.append(missing, in: &object, to: &output)
-            missing.append(in: &object, to: &output)
-            object.close(to: &output)
-        }
+            message: message, views: views, requestID: requestID, to: &body, data: data.appendJSON)
         return Response(
             status: 200, contentType: Envelope.contentType, body: body,
             isCompressible: !views.hasToken)
     }
 
     /// The members `values` and `others`.
-    private func appendValues(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        object.name("values", to: &output)
-        var lists = JSONObjectWriter(to: &output)
+    private var valueLists: JSONObject {
+        var lists: JSONObject = [:]
+        var unlisted: JSONObject = [:]
         for (attribute, values) in aggregate.values.enumerated() {
-            lists.name(request.names[attribute], to: &output)
-            var array = JSONArrayWriter(to: &output)
-            for index in listed[attribute] {
-                array.element(to: &output)
-                appendValue(values.value(at: index), group: values.group(at: index), to: &output)
+            let rows = listed[attribute].map {
+                json(value: values.value(at: $0), group: values.group(at: $0))
             }
-            array.close(to: &output)
-        }
-        lists.close(to: &output)
-        object.name("others", to: &output)
-        var unlisted = JSONObjectWriter(to: &output)
-        for (attribute, values) in aggregate.values.enumerated() {
             let shown: UInt64 = listed[attribute].reduce(0) {
                 $0 + UInt64(aggregate.table[values.group(at: $1)].count)
             }
-            unlisted.name(request.names[attribute], to: &output)
-            JSONWriter.append(UInt64(aggregate.runCount) - shown, to: &output)
+            lists.add(request.names[attribute], rows)
+            unlisted.add(request.names[attribute], UInt64(aggregate.runCount) - shown)
         }
-        unlisted.close(to: &output)
+        return ["values": lists, "others": unlisted]
     }
 
-    private func appendValue(_ value: ArraySlice<UInt8>, group: Int, to output: inout [UInt8]) {
-        var row = JSONObjectWriter(to: &output)
-        row.member("value", String(decoding: value, as: UTF8.self), to: &output)
-        SumJSON.append(
-            group, of: aggregate.table, isBasic: aggregate.isBasic, in: &row, to: &output)
+    private func json(value: ArraySlice<UInt8>, group: Int) -> JSONObject {
+        var row: JSONObject = ["value": String(decoding: value, as: UTF8.self)]
+        row += SumJSON.json(group, of: aggregate.table, isBasic: aggregate.isBasic)
         if let own = cells[group] {
-            appendBuckets(
-                request.hasEmptyBuckets ? keys : own.keys.sorted(), groups: own, in: &row,
-                to: &output)
+            let keys = request.hasEmptyBuckets ? keys : own.keys.sorted()
+            row.add("buckets", buckets(keys, groups: own))
         }
-        row.close(to: &output)
+        return row
     }
 
-    /// The member `buckets`, if there is a unit.
-    private func appendBuckets(
-        _ keys: [TimeBuckets.Key], groups: [TimeBuckets.Key: Int],
-        in object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        guard let buckets = request.grouping.buckets else { return }
+    /// nil if the request has no unit of time.
+    private func buckets(_ keys: [TimeBuckets.Key], groups: [TimeBuckets.Key: Int]) -> [JSONObject]?
+    {
+        guard let buckets = request.grouping.buckets else { return nil }
         // So many hours or days are not refused, but their response must not grow sevenfold.
         let isTerse: Bool = keys.count > GatewayLimits.countBuckets
-        object.name("buckets", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for key in keys {
-            array.element(to: &output)
-            var row = JSONObjectWriter(to: &output)
-            row.member("time", buckets.label(of: key), to: &output)
+        return keys.map { key in
+            var row: JSONObject = ["time": buckets.label(of: key)]
             if isTerse || aggregate.isBasic {
                 let count: UInt32 = groups[key].map { aggregate.table[$0].count } ?? 0
-                row.member("count", UInt64(count), to: &output)
+                row.add("count", count)
             } else {
-                SumJSON.append(
-                    groups[key], of: aggregate.table, isBasic: false, in: &row, to: &output)
+                row += SumJSON.json(groups[key], of: aggregate.table, isBasic: false)
             }
             if !isTerse, let range = buckets.range(of: key) {
-                row.member("start", RFC3339.text(range.lowerBound), to: &output)
-                row.member("end", RFC3339.text(range.upperBound), to: &output)
+                row += ["start": range.lowerBound, "end": range.upperBound]
             }
-            row.close(to: &output)
+            return row
         }
-        array.close(to: &output)
     }
 }

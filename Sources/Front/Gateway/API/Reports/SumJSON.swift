@@ -19,50 +19,32 @@ enum SumJSON {
     }
 
     /// Without a group it is an empty sum. `isBasic`: only what the form `sums` has.
-    static func append(
-        _ group: Int?, of table: SumTable, isBasic: Bool, in object: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
+    static func json(_ group: Int?, of table: SumTable, isBasic: Bool) -> JSONObject {
         let sum: RunSum = group.map { table[$0] } ?? RunSum()
-        object.member("count", UInt64(sum.count), to: &output)
-        object.member("running", UInt64(sum.running), to: &output)
-        object.name("seconds", to: &output)
-        appendSeconds(sum.microseconds, to: &output)
-        if sum.finished > 0 {
-            object.name("longest_seconds", to: &output)
-            appendSeconds(UInt128(sum.longest), to: &output)
-            object.member("longest_sequence", sum.longestAt.value, to: &output)
-        }
-        guard !isBasic else { return }
-        object.member("failed", UInt64(sum.failed), to: &output)
-        for (name, percent) in [("median_seconds", 50), ("p95_seconds", 95)] {
-            guard let group, let duration = table.percentile(percent, of: group) else { continue }
-            object.name(name, to: &output)
+        func percentile(_ percent: Int) -> RawJSON? {
+            guard let group, let duration = table.percentile(percent, of: group) else { return nil }
             // Whole milliseconds would add too much to the error of a short duration.
             let isFine: Bool = duration < 1_000_000 && duration % 1_000 != 0
-            appendSeconds(UInt128(duration), decimals: isFine ? 6 : 3, to: &output)
+            return seconds(UInt128(duration), decimals: isFine ? 6 : 3)
         }
-        guard let starts = sum.starts else { return }
-        object.member("first_start_time", RFC3339.text(starts.lowerBound), to: &output)
-        object.member("last_start_time", RFC3339.text(starts.upperBound), to: &output)
+        let hasFinished = sum.finished > 0
+        var object: JSONObject = [
+            "count": sum.count, "running": sum.running, "seconds": seconds(sum.microseconds),
+            "longest_seconds": hasFinished ? seconds(UInt128(sum.longest)) : nil,
+            "longest_sequence": hasFinished ? sum.longestAt.value : nil,
+        ]
+        guard !isBasic else { return object }
+        object += [
+            "failed": sum.failed, "median_seconds": percentile(50), "p95_seconds": percentile(95),
+            "first_start_time": sum.starts?.lowerBound, "last_start_time": sum.starts?.upperBound,
+        ]
+        return object
     }
 
     /// Further decimal places are cut off.
-    private static func appendSeconds(
-        _ microseconds: UInt128, decimals: Int = 3, to output: inout [UInt8]
-    ) {
-        let (seconds, fraction): (UInt128, UInt128) = microseconds.quotientAndRemainder(
-            dividingBy: 1_000_000)
-        if let small = UInt64(exactly: seconds) {
-            JSONWriter.append(small, to: &output)
-        } else {
-            output += Array(String(seconds).utf8)
-        }
-        output.append(UInt8(ascii: "."))
-        var rest = Int(fraction)
-        for _ in 0..<decimals {
-            output.append(UInt8(ascii: "0") + UInt8(rest / 100_000))
-            rest = rest % 100_000 * 10
-        }
+    private static func seconds(_ microseconds: UInt128, decimals: Int = 3) -> RawJSON {
+        let (whole, fraction) = microseconds.quotientAndRemainder(dividingBy: 1_000_000)
+        let digits = String(1_000_000 + Int(fraction)).dropFirst().prefix(decimals)
+        return RawJSON("\(whole).\(digits)")
     }
 }

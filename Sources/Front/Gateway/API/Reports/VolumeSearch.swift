@@ -75,25 +75,15 @@ struct VolumeSearch: SliceReport {
 
     func response(to search: SearchRun, requestID _: String) throws(Refusal) -> Response {
         for time in times.dropLast() { try recording?.validate(time, in: "recorded_since") }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.name("buckets", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for (time, sequence) in moments.dropLast() {
-            array.element(to: &body)
-            var bucket = JSONObjectWriter(to: &body)
-            bucket.member("time", RFC3339.text(time), to: &body)
-            bucket.member("sequence", sequence.value, to: &body)
-            bucket.close(to: &body)
+        let buckets: [JSONObject] = moments.dropLast().map {
+            ["time": $0.time, "sequence": $0.sequence.value]
         }
-        array.close(to: &body)
-        if let last = moments.last {
-            object.member("until", last.sequence.value, to: &body)
-            object.member("recorded_until", RFC3339.text(last.time), to: &body)
-        }
-        search.horizon?.append(search.missing, in: &object, to: &body)
-        search.missing.append(in: &object, to: &body)
-        object.close(to: &body)
-        return .json(body)
+        var object: JSONObject = [
+            "buckets": buckets, "until": moments.last?.sequence.value,
+            "recorded_until": moments.last?.time,
+            "expired": search.horizon?.json(search.missing),
+        ]
+        object += search.missing.json
+        return .json(object)
     }
 }

@@ -70,25 +70,14 @@ enum BatchErasure {
             erasedCount += 1
             eventCount &+= events
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("erased", erasedCount, to: &body)
-        object.member("events", eventCount, to: &body)
-        object.member("log_index", results.index.value, to: &body)
-        object.name("results", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for (uniqueID, outcome) in zip(batch.uniqueIDs, results.outcomes) {
-            array.element(to: &body)
-            append(outcome, of: uniqueID, to: &body)
-        }
-        array.close(to: &body)
-        object.close(to: &body)
-        return .json(body)
+        return .json([
+            "erased": erasedCount, "events": eventCount, "log_index": results.index.value,
+            "results": zip(results.outcomes, batch.uniqueIDs).map(json),
+        ])
     }
 
-    private static func append(
-        _ outcome: ErasureResults.Outcome, of uniqueID: [UInt8], to body: inout [UInt8]
-    ) {
+    private static func json(_ outcome: ErasureResults.Outcome, of uniqueID: [UInt8]) -> JSONObject
+    {
         let (slug, detail): (String, String?) =
             switch outcome {
             case .erased: ("erased", nil)
@@ -97,17 +86,16 @@ enum BatchErasure {
             case .unknownID: ("not-found", "No event has this unique_id.")
             case .refused: ("permission-denied", "This credential may not erase it.")
             }
-        var object = JSONObjectWriter(to: &body)
-        object.member("unique_id", String(decoding: uniqueID, as: UTF8.self), to: &body)
-        object.member("outcome", slug, to: &body)
-        if let detail { object.member("detail", detail, to: &body) }
+        var object: JSONObject = [
+            "unique_id": String(decoding: uniqueID, as: UTF8.self), "outcome": slug,
+            "detail": detail,
+        ]
         if case .heldForCase(let name) = outcome {
-            object.member("case", String(decoding: name, as: UTF8.self), to: &body)
+            object.add("case", String(decoding: name, as: UTF8.self))
         }
         if case .erased(let events, let newest) = outcome {
-            object.member("events", events, to: &body)
-            if let newest { object.member("sequence", newest.value, to: &body) }
+            object += ["events": events, "sequence": newest?.value]
         }
-        object.close(to: &body)
+        return object
     }
 }

@@ -22,46 +22,30 @@ enum CaseHoldJSON {
         .required("events", .integer()), .required("next", .nullable(.integer())),
     ])
 
-    static func details(_ hold: CaseHold) -> [UInt8] {
-        var json: [UInt8] = []
-        var object = JSONObjectWriter(to: &json)
-        append(hold, &object, to: &json)
-        object.close(to: &json)
-        return json
+    static func json(_ hold: CaseHold) -> JSONObject {
+        let scope = hold.scope
+        return [
+            "application": scope.application.map { text($0.slug) },
+            "script_name": scope.scriptName.map(text),
+            "recorded_since": scope.recordedSince, "recorded_until": scope.recordedUntil,
+            "started_since": scope.startedSince, "started_before": scope.startedBefore,
+            "reason": hold.reason,
+        ]
     }
 
     static func response(_ rows: [CaseHoldRow]) -> Response {
-        var body: [UInt8] = []
-        var list = JSONObjectWriter(to: &body)
-        list.name("case_holds", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for row in rows {
-            array.element(to: &body)
-            var object = JSONObjectWriter(to: &body)
-            object.member("name", text(row.hold.name), to: &body)
-            append(row.hold, &object, to: &body)
-            object.member("author", row.author.description, to: &body)
-            object.member("since", RFC3339.text(row.since), to: &body)
-            object.close(to: &body)
+        let holds = rows.map { row in
+            var object: JSONObject = ["name": text(row.hold.name)]
+            object += json(row.hold)
+            object += ["author": row.author.description, "since": row.since]
+            return object
         }
-        array.close(to: &body)
-        list.close(to: &body)
-        return .json(body)
+        return .json(["case_holds": holds])
     }
 
     static func response(_ page: CoveragePage?, requestID: String) -> Response {
         guard let page else { return notFound(requestID) }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("events", page.events, to: &body)
-        object.name("next", to: &body)
-        if let next = page.next {
-            JSONWriter.append(next.value, to: &body)
-        } else {
-            JSONWriter.appendNull(to: &body)
-        }
-        object.close(to: &body)
-        return .json(body)
+        return .json(["events": page.events, "next": (page.next?.value).orNull])
     }
 
     /// The leader's refusals that mean something else for a case hold; nil for other outcomes.
@@ -90,22 +74,6 @@ enum CaseHoldJSON {
 
     private static func notFound(_ requestID: String) -> Response {
         .problem(404, "not-found", "No hold for a case has this name.", requestID)
-    }
-
-    private static func append(
-        _ hold: CaseHold, _ object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        let scope: HoldScope = hold.scope
-        let members: [(name: StaticString, value: String?)] = [
-            ("application", scope.application.map { text($0.slug) }),
-            ("script_name", scope.scriptName.map { text($0) }),
-            ("recorded_since", scope.recordedSince.map { RFC3339.text($0) }),
-            ("recorded_until", scope.recordedUntil.map { RFC3339.text($0) }),
-            ("started_since", scope.startedSince.map { RFC3339.text($0) }),
-            ("started_before", scope.startedBefore.map { RFC3339.text($0) }),
-            ("reason", hold.reason),
-        ]
-        for case (let name, let value?) in members { object.member(name, value, to: &output) }
     }
 
     private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }

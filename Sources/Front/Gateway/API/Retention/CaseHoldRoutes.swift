@@ -1,5 +1,6 @@
 import Bytes
 import HTTPWire
+import JSON
 import Ledger
 import PeerWire
 import Records
@@ -46,7 +47,7 @@ enum CaseHoldRoutes {
             request.command(
                 .addCaseHold(hold), auditedAs: "case_holds/create",
                 subject: String(decoding: hold.name, as: UTF8.self),
-                details: CaseHoldJSON.details(hold), bytes))
+                details: CaseHoldJSON.json(hold).jsonBytes, bytes))
     }
 
     static let count: Route = .init(

@@ -5,7 +5,7 @@ import Records
 
 /// The compaction figures in `GET /v1/cluster`.
 enum CompactionJSON {
-    /// The schema of `CompactionFigures` as `append` writes them.
+    /// The schema of `CompactionFigures` as `json` writes them.
     static let figures: [Schema.Member] = [
         .required("events_compacted", .integer()), .required("events_erased", .integer()),
         .required("bytes_before", .integer()), .required("bytes_after", .integer()),
@@ -55,13 +55,11 @@ enum CompactionJSON {
         return view
     }
 
-    static func append(
-        _ figures: CompactionFigures, _ object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        object.member("events_compacted", figures.compacted, to: &output)
-        object.member("events_erased", figures.erased, to: &output)
-        object.member("bytes_before", figures.bytesBefore, to: &output)
-        object.member("bytes_after", figures.bytesAfter, to: &output)
-        object.member("events_expired", figures.expired, to: &output)
+    static func json(_ figures: CompactionFigures) -> JSONObject {
+        [
+            "events_compacted": figures.compacted, "events_erased": figures.erased,
+            "bytes_before": figures.bytesBefore, "bytes_after": figures.bytesAfter,
+            "events_expired": figures.expired,
+        ]
     }
 }

@@ -61,23 +61,15 @@ struct CompactionWarnings {
     }
 
     func response(_ status: ClusterView) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        let warnings = CompactionObstacles(status: status).dryRunWarnings(for: order)
-        object.member(
-            "warnings", warnings + (needsUpgrade ? [CompactionRequest.upgradeAdvice] : []),
-            to: &body)
-        object.member("lagging_readers", uncounted, to: &body)
+        var warnings = CompactionObstacles(status: status).dryRunWarnings(for: order)
+        if needsUpgrade { warnings.append(CompactionRequest.upgradeAdvice) }
         let isPlainLatest = order.policy == .latest && !order.hasPeriod
         let notes = order.policy.isByAge ? [Self.ageNote] : isPlainLatest ? [Self.pastNote] : []
-        object.member("notes", notes, to: &body)
         let disk = status.node(status.leader).map { DiskAccount($0, backups) }
-        if let note = disk?.backupNote(rewritten: bytes.rewritten, freed: bytes.freed) {
-            object.member("backups", note, to: &body)
-        }
-        object.name("advice", to: &body)
-        CompactionAdvice(for: order.policy, status).appendJSON(to: &body)
-        object.close(to: &body)
-        return .json(body)
+        return .json([
+            "warnings": warnings, "lagging_readers": uncounted, "notes": notes,
+            "backups": disk?.backupNote(rewritten: bytes.rewritten, freed: bytes.freed),
+            "advice": CompactionAdvice(for: order.policy, status),
+        ])
     }
 }

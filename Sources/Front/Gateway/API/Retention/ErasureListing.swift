@@ -7,7 +7,7 @@ import Records
 /// what an erasure needs, and is no way to read events unseen.
 enum ErasureListing {
     /// The details of its record.
-    static let details: [UInt8] = Array("{\"purpose\":\"erasure\"}".utf8)
+    static let details: [UInt8] = JSONObject(["purpose": "erasure"]).jsonBytes
 
     private static let members: [StaticString] = [
         "unique_id", "erased", "expired", "first_sequence", "sequence", "revision", "recorded_at",

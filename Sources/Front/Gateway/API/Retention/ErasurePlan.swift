@@ -87,27 +87,12 @@ struct ErasurePlan: Equatable {
 }
 
 extension ErasurePlan.Step {
-    func append(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
+    var json: JSONObject {
         switch self {
-        case .part(let index): object.member("part", UInt64(index), to: &output)
-        case .all(let steps):
-            object.name("all", to: &output)
-            Self.append(steps, to: &output)
-        case .any(let steps):
-            object.name("any", to: &output)
-            Self.append(steps, to: &output)
+        case .part(let index): ["part": index]
+        case .all(let steps): ["all": steps.map(\.json)]
+        case .any(let steps): ["any": steps.map(\.json)]
         }
-        object.close(to: &output)
-    }
-
-    private static func append(_ steps: [ErasurePlan.Step], to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for step in steps {
-            array.element(to: &output)
-            step.append(to: &output)
-        }
-        array.close(to: &output)
     }
 }
 

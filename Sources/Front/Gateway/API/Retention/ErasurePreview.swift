@@ -143,15 +143,13 @@ struct ErasurePreview: SliceReport {
     /// A line with the query's texts and meaning, then one for each event, in the order of the log.
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         guard !isMalformed else { throw Refusal(.applicationCrash, "A node sent a malformed row.") }
-        var body: [UInt8] = []
-        var head = JSONObjectWriter(to: &body)
-        head.member("texts", texts, to: &body)
-        if let caution = share?.caution { head.member("caution", caution, to: &body) }
-        head.member("understood", understood, to: &body)
-        head.member("warnings", warnings, to: &body)
+        var head: JSONObject = [
+            "texts": texts, "caution": share?.caution, "understood": understood,
+            "warnings": warnings,
+        ]
         // An expired event leaves nothing to erase, and only `share` skips damage.
-        search.missing.intersection(.compacted).append(in: &head, to: &body)
-        head.close(to: &body)
+        head += search.missing.intersection(.compacted).json
+        var body = head.jsonBytes
         let rows = events.map {
             (id: $0.key, sequences: Set(sequences(of: $0.value, in: plan.root) ?? []).sorted())
         }

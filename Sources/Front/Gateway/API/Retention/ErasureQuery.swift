@@ -72,16 +72,10 @@ struct ErasureQuery {
         try request.parameters.validateInDeclaredOrder()
         let now: Timestamp = request.time.wall
         let query = try ErasureQuery(text, now: now, request, state)
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("query_time", RFC3339.text(now), to: &output)
-        object.member("texts", query.quoted.texts, to: &output)
-        object.member("understood", query.understood, to: &output)
-        object.member("widened", query.widened, to: &output)
-        object.name("plan", to: &output)
-        ErasurePlan(query.expression).root.append(to: &output)
-        object.close(to: &output)
-        return .json(output)
+        return .json([
+            "query_time": now, "texts": query.quoted.texts, "understood": query.understood,
+            "widened": query.widened, "plan": ErasurePlan(query.expression).root.json,
+        ])
     }
 
     /// The search for `POST /v1/erasures/preview`, whose body was read.

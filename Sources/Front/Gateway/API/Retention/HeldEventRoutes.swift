@@ -26,21 +26,10 @@ enum HeldEventRoutes {
     }
 
     static func response(_ events: HeldEvents) -> Response {
-        var body: [UInt8] = []
-        var result = JSONObjectWriter(to: &body)
-        result.name("held", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for row in events.held {
-            array.element(to: &body)
-            var object = JSONObjectWriter(to: &body)
-            object.member("unique_id", text(row.uniqueID), to: &body)
-            if !row.caseName.isEmpty { object.member("case", text(row.caseName), to: &body) }
-            object.close(to: &body)
+        let held: [JSONObject] = events.held.map {
+            ["unique_id": text($0.uniqueID), "case": $0.caseName.isEmpty ? nil : text($0.caseName)]
         }
-        array.close(to: &body)
-        result.member("unchecked", events.unchecked.map(text), to: &body)
-        result.close(to: &body)
-        return .json(body)
+        return .json(["held": held, "unchecked": events.unchecked.map(text)])
     }
 
     private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }

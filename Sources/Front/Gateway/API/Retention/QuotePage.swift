@@ -17,6 +17,15 @@ package struct QuotePage: Sendable {
         /// Whether it stays only because it quotes too little of a query.
         var isSpared: Bool = false
         var quietTime: UInt64?
+
+        var json: JSONObject {
+            [
+                "kind": kind, "name": name, "application": application.isEmpty ? nil : application,
+                "sequence": sequence?.value,
+                "awaits_upgrade": awaitsUpgrade ? true : nil,
+                "spared": isSpared ? true : nil, "quiet_time": quietTime,
+            ]
+        }
     }
 
     /// A subscription, sink or monitor in force whose conditions have the text.
@@ -150,37 +159,12 @@ package struct QuotePage: Sendable {
     ])
 
     /// `erased`: how many records the leader erased; nil in a dry run.
-    func json(erased: UInt64?, logIndex: LogIndex) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("dry_run", erased == nil, to: &output)
-        object.member("can_erase", canErase, to: &output)
-        object.name("records", to: &output)
-        output += "[\(erasable.map(\.summary).joined(separator: ","))]".utf8
-        object.member("erased", erased ?? 0, to: &output)
-        object.member("notifications", UInt64(notifications.count), to: &output)
-        object.name("remaining", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for holder in remaining {
-            array.element(to: &output)
-            var member = JSONObjectWriter(to: &output)
-            member.member("kind", holder.kind, to: &output)
-            member.member("name", holder.name, to: &output)
-            if !holder.application.isEmpty {
-                member.member("application", holder.application, to: &output)
-            }
-            if let sequence = holder.sequence {
-                member.member("sequence", sequence.value, to: &output)
-            }
-            if holder.awaitsUpgrade { member.member("awaits_upgrade", true, to: &output) }
-            if holder.isSpared { member.member("spared", true, to: &output) }
-            if let id = holder.quietTime { member.member("quiet_time", id, to: &output) }
-            member.close(to: &output)
-        }
-        array.close(to: &output)
-        if logIndex > .zero { object.member("log_index", logIndex.value, to: &output) }
-        if let next { object.member("next", next.value, to: &output) }
-        object.close(to: &output)
-        return output
+    func json(erased: UInt64?, logIndex: LogIndex) -> JSONObject {
+        [
+            "dry_run": erased == nil, "can_erase": canErase,
+            "records": erasable.map { RawJSON($0.summary) }, "erased": erased ?? 0,
+            "notifications": notifications.count, "remaining": remaining.map(\.json),
+            "log_index": logIndex > .zero ? logIndex.value : nil, "next": next?.value,
+        ]
     }
 }

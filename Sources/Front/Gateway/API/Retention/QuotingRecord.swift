@@ -78,26 +78,15 @@ struct QuotingRecord: Sendable {
         isErasable = isSelected
         isSpared = isQuoted && !isSelected
         let address: String = json.receivers(in: details)
-        summary = Self.summary(
-            sequence,
-            [
-                ("action", action), ("recorded_at", recordedAt),
-                ("written_by", json.string("written_by", of: document.root)),
-                ("application", json.string("application", of: document.root)),
-                ("subject", isNamed ? "" : subject), ("address", has(address) ? "" : address),
-            ])
-    }
-
-    private static func summary(_ sequence: Sequence, _ members: [(StaticString, String)]) -> String
-    {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("sequence", sequence.value, to: &output)
-        for (name, value) in members where !value.isEmpty {
-            object.member(name, value, to: &output)
-        }
-        object.close(to: &output)
-        return String(decoding: output, as: UTF8.self)
+        let texts = [
+            ("action", action), ("recorded_at", recordedAt),
+            ("written_by", json.string("written_by", of: document.root)),
+            ("application", json.string("application", of: document.root)),
+            ("subject", isNamed ? "" : subject), ("address", has(address) ? "" : address),
+        ]
+        var object: JSONObject = ["sequence": sequence.value]
+        for (name, text) in texts where !text.isEmpty { object.add(name, text) }
+        summary = object.jsonText
     }
 
     /// The compared texts among a search's `filters`. Times and existing `applications` are none.

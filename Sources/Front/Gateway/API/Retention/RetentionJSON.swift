@@ -50,107 +50,74 @@ enum RetentionJSON {
                 ]))), .required("more", .flag),
     ])
 
-    /// Appends a command's result as a JSON object.
-    static func append(
-        _ reply: CommandAnswer, secret: String?, erasedThrough: LogIndex = .zero,
-        to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
+    /// A command's result.
+    static func json(
+        _ reply: CommandAnswer, secret: String?, erasedThrough: LogIndex = .zero
+    ) -> JSONObject {
         switch reply {
         case .created(let id):
-            object.member("id", id.description, to: &output)
-            if let secret, secret.contains("_\(id)_") {
-                object.member("token", secret, to: &output)
-            }
-        case .revoked(let id):
-            object.member("id", id.description, to: &output)
-            object.member("revoked", true, to: &output)
-        case .compacting(let run): object.member("run", run.value, to: &output)
-        case .held: object.member("held", true, to: &output)
-        case .released: object.member("held", false, to: &output)
-        case .user(let id): object.member("id", id.description, to: &output)
-        case .session(let id): object.member("id", id.description, to: &output)
-        case .changed: object.member("changed", true, to: &output)
+            ["id": id.description, "token": secret?.contains("_\(id)_") == true ? secret : nil]
+        case .revoked(let id): ["id": id.description, "revoked": true]
+        case .compacting(let run): ["run": run.value]
+        case .held: ["held": true]
+        case .released: ["held": false]
+        case .user(let id): ["id": id.description]
+        case .session(let id): ["id": id.description]
+        case .changed: ["changed": true]
         case .erased(let events):
-            object.member("erased", true, to: &output)
-            object.member("events", events, to: &output)
             // The leader sends its status before its reply, so this is at or after the erasure.
-            if erasedThrough > .zero {
-                object.member("log_index", erasedThrough.value, to: &output)
-            }
+            [
+                "erased": true, "events": events,
+                "log_index": erasedThrough > .zero ? erasedThrough.value : nil,
+            ]
         }
-        object.close(to: &output)
     }
 
     /// A page of what a compaction would do.
     static func response(_ estimate: CompactionEstimate, _ state: GatewayState) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("dry_run", true, to: &body)
-        object.name("segments", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for row in estimate.rows {
-            array.element(to: &body)
-            var segment = JSONObjectWriter(to: &body)
-            segment.member("first_index", row.firstIndex.value, to: &body)
-            segment.member("generation", UInt64(row.generation), to: &body)
-            segment.member("events_kept", row.kept, to: &body)
-            CompactionJSON.append(row.figures, &segment, to: &body)
-            segment.close(to: &body)
+        let segments = estimate.rows.map { row in
+            var segment: JSONObject = [
+                "first_index": row.firstIndex.value, "generation": row.generation,
+                "events_kept": row.kept,
+            ]
+            segment += CompactionJSON.json(row.figures)
+            return segment
         }
-        array.close(to: &body)
-        if let effect = estimate.effect {
-            object.name("effect", to: &body)
-            CompactionJSON.effectView(effect).appendJSON(to: &body)
-        }
+        var object: JSONObject = [
+            "dry_run": true, "segments": segments,
+            "effect": estimate.effect.map(CompactionJSON.effectView),
+        ]
         if let losses = estimate.readers {
-            object.name("readers", to: &body)
-            losses.filter { !$0.isSpared }.compactMap { ListedReaders.view($0, state) }.appendJSON(
-                to: &body)
-            let awaited = losses.filter(\.isSpared).compactMap { ListedReaders.view($0, state) }
-            if !awaited.isEmpty {
-                object.name("waits_for", to: &body)
-                awaited.appendJSON(to: &body)
+            let readers = losses.filter { !$0.isSpared }.compactMap {
+                ListedReaders.view($0, state)
             }
+            let awaited = losses.filter(\.isSpared).compactMap { ListedReaders.view($0, state) }
             let incidents = losses.filter { $0.id == ListedReaders.incidentsID }
                 .reduce(UInt64(0)) { $0.saturatingAdd($1.revisions) }
-            if incidents > 0 { object.member("incidents_affected", incidents, to: &body) }
+            object += [
+                "readers": readers, "waits_for": awaited.isEmpty ? nil : awaited,
+                "incidents_affected": incidents > 0 ? incidents : nil,
+            ]
         }
         if let drop = estimate.drop {
-            drop.events.append(in: &object, to: &body)
-            object.member("holds_affected", drop.heldCount, to: &body)
-            object.member("held_unique_ids", drop.heldIDs, to: &body)
-            object.member("case_holds", drop.caseHolds, to: &body)
+            object += drop.events.json
+            object += [
+                "holds_affected": drop.heldCount, "held_unique_ids": drop.heldIDs,
+                "case_holds": drop.caseHolds,
+            ]
         }
-        object.name("next", to: &body)
-        if estimate.next == 0 {
-            JSONWriter.appendNull(to: &body)
-        } else {
-            JSONWriter.append(estimate.next, to: &body)
-        }
-        object.close(to: &body)
-        return .json(body)
+        object.add("next", estimate.next == 0 ? RawJSON.null : estimate.next)
+        return .json(object)
     }
 
     /// A page of the legal holds.
     static func response(_ page: HoldsPage) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.name("holds", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for row in page.rows {
-            array.element(to: &body)
-            var hold = JSONObjectWriter(to: &body)
-            hold.member(
-                "unique_id", String(decoding: row.uniqueID, as: UTF8.self), to: &body)
-            hold.member("reason", row.reason, to: &body)
-            hold.member("author", row.author.description, to: &body)
-            hold.member("since", RFC3339.text(row.since), to: &body)
-            hold.close(to: &body)
+        let holds: [JSONObject] = page.rows.map {
+            [
+                "unique_id": String(decoding: $0.uniqueID, as: UTF8.self), "reason": $0.reason,
+                "author": $0.author.description, "since": $0.since,
+            ]
         }
-        array.close(to: &body)
-        object.member("more", page.hasMore, to: &body)
-        object.close(to: &body)
-        return .json(body)
+        return .json(["holds": holds, "more": page.hasMore])
     }
 }

@@ -44,13 +44,11 @@ struct RetentionSettingRequest {
 
     /// The details of the administrative event.
     var details: [UInt8] {
-        var json: [UInt8] = []
-        var object = JSONObjectWriter(to: &json)
-        object.member("policy", setting.order.policyText, to: &json)
-        object.member("every_seconds", setting.intervalMicroseconds / 1_000_000, to: &json)
-        object.member("periods", setting.order.applications.map(\.text), to: &json)
-        object.close(to: &json)
-        return json
+        JSONObject([
+            "policy": setting.order.policyText,
+            "every_seconds": setting.intervalMicroseconds / 1_000_000,
+            "periods": setting.order.applications.map(\.text),
+        ]).jsonBytes
     }
 
     private static func interval(

@@ -83,36 +83,24 @@ struct DismissalList: ScriptView {
 
     func response(_ reading: ScriptReading, requestID: String) -> Response {
         let page = Array(rows.dropFirst(offset).prefix(limit))
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.list("dismissals", page, to: &body, Self.append)
-        object.member("total", UInt64(rows.count), to: &body)
-        if offset + page.count < rows.count {
-            object.member("next_offset", UInt64(offset + page.count), to: &body)
-        }
-        object.member("complete", reading.isComplete, to: &body)
-        object.close(to: &body)
-        return .json(body)
+        let end = offset + page.count
+        return .json([
+            "dismissals": page.map(Self.json), "total": rows.count,
+            "next_offset": end < rows.count ? end : nil, "complete": reading.isComplete,
+        ])
     }
 
-    private static func append(_ row: Row, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        let names: [(StaticString, [UInt8]?)] = [
-            ("application", row.key.application), ("file_name", row.key.fileName),
-            ("script_name", row.key.scriptName), ("host_name", row.hostName),
+    private static func json(_ row: Row) -> JSONObject {
+        let (key, dismissal) = (row.key, row.dismissal)
+        return [
+            "application": ScriptJSON.text(key.application),
+            "file_name": ScriptJSON.text(key.fileName),
+            "script_name": ScriptJSON.text(key.scriptName),
+            "host_name": row.hostName.map(ScriptJSON.text), "scope": row.scope.rawValue,
+            "problem": dismissal.problem.slug, "sequence": dismissal.through.value,
+            "dismissed_at": dismissal.dismissedAt,
+            "subject": DismissalRoutes.text(ofMark: key.mark()),
+            "job": row.hostName.map { DismissalRoutes.text(ofMark: key.mark(host: $0)) },
         ]
-        for case (let member, let name?) in names {
-            object.member(member, String(decoding: name, as: UTF8.self), to: &output)
-        }
-        object.member("scope", row.scope.rawValue, to: &output)
-        object.member("problem", row.dismissal.problem.slug, to: &output)
-        object.member("sequence", row.dismissal.through.value, to: &output)
-        object.member("dismissed_at", RFC3339.text(row.dismissal.dismissedAt), to: &output)
-        object.member("subject", DismissalRoutes.text(ofMark: row.key.mark()), to: &output)
-        if let host = row.hostName {
-            object.member(
-                "job", DismissalRoutes.text(ofMark: row.key.mark(host: host)), to: &output)
-        }
-        object.close(to: &output)
     }
 }

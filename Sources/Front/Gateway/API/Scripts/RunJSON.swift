@@ -16,25 +16,23 @@ enum RunJSON {
             .required("outcome", .words(EventOutcome.allCases.map(\.name))),
         ]))
 
-    static func append(_ record: RunRecord, to output: inout [UInt8]) {
-        append(record.run, of: record.key, on: record.hostName, record, to: &output)
+    static func json(_ record: RunRecord) -> JSONObject {
+        json(record.run, of: record.key, on: record.hostName, record)
     }
 
-    static func append(
-        _ run: CountedRun, of key: ScriptKey, on hostName: [UInt8], _ record: RunRecord?,
-        to output: inout [UInt8]
-    ) {
+    static func json(
+        _ run: CountedRun, of key: ScriptKey, on hostName: [UInt8], _ record: RunRecord?
+    ) -> JSONObject {
         let outcome: EventOutcome = run.isFailed ? .failed : run.isOpen ? .running : .ok
-        var object = JSONObjectWriter(to: &output)
-        object.member("sequence", run.sequence.value, to: &output)
-        if let record { object.member("unique_id", ScriptJSON.text(record.uniqueID), to: &output) }
-        object.member("application", ScriptJSON.text(key.application), to: &output)
-        object.member("file_name", ScriptJSON.text(key.fileName), to: &output)
-        object.member("script_name", ScriptJSON.text(key.scriptName), to: &output)
-        object.member("host_name", ScriptJSON.text(hostName), to: &output)
-        object.member("start_time", RFC3339.text(run.startedAt), to: &output)
-        object.duration("duration_seconds", run.hasStopped ? run.duration : nil, to: &output)
-        object.member("outcome", outcome.name, to: &output)
-        object.close(to: &output)
+        return [
+            "sequence": run.sequence.value,
+            "unique_id": record.map { ScriptJSON.text($0.uniqueID) },
+            "application": ScriptJSON.text(key.application),
+            "file_name": ScriptJSON.text(key.fileName),
+            "script_name": ScriptJSON.text(key.scriptName), "host_name": ScriptJSON.text(hostName),
+            "start_time": run.startedAt,
+            "duration_seconds": run.hasStopped ? ScriptJSON.duration(run.duration) : nil,
+            "outcome": outcome.name,
+        ]
     }
 }

@@ -14,10 +14,8 @@ struct ScriptDays: Sendable {
             .required("date", .text()), .required("start", .time), .required("end", .time),
         ]
 
-        func append(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
-            object.member("date", date, to: &output)
-            object.member("start", RFC3339.text(starts.lowerBound), to: &output)
-            object.member("end", RFC3339.text(starts.upperBound), to: &output)
+        var json: JSONObject {
+            ["date": date, "start": starts.lowerBound, "end": starts.upperBound]
         }
     }
 

@@ -83,41 +83,19 @@ struct ScriptList: ScriptView {
         guard !options.isMetrics else {
             return ScriptMetrics.response(page, total: total, isComplete: isComplete, days: days)
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("as_of", RFC3339.text(reading.context.now), to: &body)
-        if reading.hasGaps { object.member("damaged", true, to: &body) }
-        object.member("complete", isComplete, to: &body)
-        object.member("total", UInt64(total), to: &body)
-        if options.offset + page.count < total {
-            object.member("next_offset", UInt64(options.offset + page.count), to: &body)
-        }
-        object.name("counts", to: &body)
-        appendCounts(to: &body)
-        if reading.unplacedIncidents > 0 {
-            object.member("other_incidents", UInt64(reading.unplacedIncidents), to: &body)
-        }
-        object.member("time_zone", days.zoneName, to: &body)
-        object.list("days", days.all, to: &body) { day, output in
-            var members = JSONObjectWriter(to: &output)
-            day.append(in: &members, to: &output)
-            members.close(to: &output)
-        }
-        let writer = ScriptJSON(reading: reading)
-        object.list("scripts", page, to: &body) { writer.append($0, to: &$1) }
-        reading.horizon?.append(reading.missing, in: &object, to: &body)
-        reading.missing.append(in: &object, to: &body)
-        object.close(to: &body)
-        return .json(body)
-    }
-
-    private func appendCounts(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("scripts", UInt64(scriptCount), to: &output)
-        for (problem, count) in problemCounts {
-            object.name(problem.slug, to: &output)
-            JSONWriter.append(UInt64(count), to: &output)
-        }
-        object.close(to: &output)
+        var counts: JSONObject = ["scripts": scriptCount]
+        for (problem, count) in problemCounts { counts.add(problem.slug, count) }
+        let (end, writer) = (options.offset + page.count, ScriptJSON(reading: reading))
+        var object: JSONObject = [
+            "as_of": reading.context.now, "damaged": reading.hasGaps ? true : nil,
+            "complete": isComplete, "total": total, "next_offset": end < total ? end : nil,
+            "counts": counts,
+            "other_incidents": reading.unplacedIncidents > 0 ? reading.unplacedIncidents : nil,
+            "time_zone": days.zoneName, "days": days.all.map(\.json),
+            "scripts": page.map { writer.json($0) },
+            "expired": reading.horizon?.json(reading.missing),
+        ]
+        object += reading.missing.json
+        return .json(object)
     }
 }

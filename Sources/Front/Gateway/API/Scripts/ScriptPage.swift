@@ -84,86 +84,66 @@ struct ScriptPage: ScriptView {
         }
         let writer = ScriptJSON(reading: reading)
         let failures: [RunRecord] = failed.compactMap { reading.records[$0.sequence] }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("as_of", RFC3339.text(reading.context.now), to: &body)
-        if reading.hasGaps { object.member("damaged", true, to: &body) }
-        object.member("complete", reading.isComplete && script.knowsZone, to: &body)
-        object.member("time_zone", reading.context.days.zoneName, to: &body)
-        object.name("script", to: &body)
-        writer.append(script, to: &body)
-        Self.appendDays(of: script, reading.context.days, in: &object, to: &body)
-        object.list("hosts", hosts, to: &body) {
-            Self.append(host: $0, of: script, writer, to: &$1)
-        }
-        object.list("failures", FailureGroup.groups(of: failures), to: &body) {
-            Self.append($0, to: &$1)
-        }
-        object.member("failures_read", UInt64(failures.count), to: &body)
-        object.member("failures_total", UInt64(failedCount), to: &body)
-        object.list("recent_runs", recent, to: &body) {
-            writer.append($0, of: script.history.key, to: &$1)
-        }
-        reading.horizon?.append(reading.missing, in: &object, to: &body)
-        reading.missing.append(in: &object, to: &body)
-        object.close(to: &body)
-        return .json(body)
+        var object: JSONObject = [
+            "as_of": reading.context.now, "damaged": reading.hasGaps ? true : nil,
+            "complete": reading.isComplete && script.knowsZone,
+            "time_zone": reading.context.days.zoneName, "script": writer.json(script),
+            "days": Self.json(reading.context.days, of: script),
+            "hosts": hosts.map { Self.json(host: $0, of: script, writer) },
+            "failures": FailureGroup.groups(of: failures).map { Self.json($0) },
+            "failures_read": failures.count, "failures_total": failedCount,
+            "recent_runs": recent.map { writer.json($0, of: script.history.key) },
+            "expired": reading.horizon?.json(reading.missing),
+        ]
+        object += reading.missing.json
+        return .json(object)
     }
 
-    private static func appendDays(
-        of script: ScriptSummary, _ days: ScriptDays, in parent: inout JSONObjectWriter,
-        to body: inout [UInt8]
-    ) {
+    private static func json(_ days: ScriptDays, of script: ScriptSummary) -> [JSONObject] {
         var runs: [[CountedRun]] = days.all.map { _ in [] }
         for host in script.history.hosts {
             for (day, part) in days.parts(of: host.runs).enumerated() { runs[day] += part }
         }
-        parent.list("days", Array(days.all.indices), to: &body) { day, output in
-            var object = JSONObjectWriter(to: &output)
-            days.all[day].append(in: &object, to: &output)
-            appendFigures(of: runs[day][...], in: &object, to: &output)
-            object.close(to: &output)
+        return zip(days.all, runs).map { day, runs in
+            var object = day.json
+            object += figures(of: runs[...])
+            return object
         }
     }
 
-    private static func append(
-        host index: Int, of script: ScriptSummary, _ writer: ScriptJSON, to output: inout [UInt8]
-    ) {
+    private static func json(host index: Int, of script: ScriptSummary, _ writer: ScriptJSON)
+        -> JSONObject
+    {
         let host: HostHistory = script.history.hosts[index]
-        var object = JSONObjectWriter(to: &output)
-        object.member("host_name", ScriptJSON.text(host.hostName), to: &output)
-        appendFigures(of: writer.reading.context.days.part(of: host.runs), in: &object, to: &output)
-        if let last = host.runs.last {
-            object.name("last_run", to: &output)
-            let run = ScriptSummary.Run(hostName: host.hostName, run: last)
-            writer.append(run, of: script.history.key, to: &output)
-        }
-        ScriptJSON.append(
-            script.schedules[index], zoneName: script.zoneName, in: &object, to: &output)
-        object.close(to: &output)
+        let last = host.runs.last.map { ScriptSummary.Run(hostName: host.hostName, run: $0) }
+        var object: JSONObject = ["host_name": ScriptJSON.text(host.hostName)]
+        object += figures(of: writer.reading.context.days.part(of: host.runs))
+        object += [
+            "last_run": last.map { writer.json($0, of: script.history.key) },
+            "schedule": ScriptJSON.json(script.schedules[index], zoneName: script.zoneName),
+        ]
+        return object
     }
 
     /// Percentiles are those of the finished runs, by nearest rank.
-    private static func appendFigures(
-        of runs: ArraySlice<CountedRun>, in object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        object.member("runs", UInt64(runs.count), to: &output)
-        object.member("failures", UInt64(runs.count(where: \.isFailed)), to: &output)
+    private static func figures(of runs: ArraySlice<CountedRun>) -> JSONObject {
         let durations: [UInt64] = runs.filter(\.hasStopped).map(\.duration).sorted()
-        guard !durations.isEmpty else { return }
-        object.duration("median_seconds", durations[(durations.count - 1) / 2], to: &output)
-        object.duration("p95_seconds", durations[(durations.count * 95 - 1) / 100], to: &output)
+        func percentile(_ percent: Int) -> RawJSON? {
+            guard !durations.isEmpty else { return nil }
+            return ScriptJSON.duration(durations[(durations.count * percent - 1) / 100])
+        }
+        return [
+            "runs": runs.count, "failures": runs.count(where: \.isFailed),
+            "median_seconds": percentile(50), "p95_seconds": percentile(95),
+        ]
     }
 
-    private static func append(_ group: FailureGroup, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("message", group.newest.failureMessage ?? "", to: &output)
-        if group.varies { object.member("varies", true, to: &output) }
-        object.member("count", UInt64(group.count), to: &output)
-        object.member("first", RFC3339.text(group.firstStart), to: &output)
-        object.member("last", RFC3339.text(group.newest.run.startedAt), to: &output)
-        object.member("sequence", group.newest.run.sequence.value, to: &output)
-        object.member("unique_id", ScriptJSON.text(group.newest.uniqueID), to: &output)
-        object.close(to: &output)
+    private static func json(_ group: FailureGroup) -> JSONObject {
+        [
+            "message": group.newest.failureMessage ?? "", "varies": group.varies ? true : nil,
+            "count": group.count, "first": group.firstStart, "last": group.newest.run.startedAt,
+            "sequence": group.newest.run.sequence.value,
+            "unique_id": ScriptJSON.text(group.newest.uniqueID),
+        ]
     }
 }

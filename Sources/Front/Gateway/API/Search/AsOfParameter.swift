@@ -50,14 +50,9 @@ enum AsOfParameter {
         end.map { [("Daybook-As-Of", $0 == .zero ? "none" : "\($0.value - 1)")] } ?? []
     }
 
-    static func append(end: Sequence?, in object: inout JSONObjectWriter, to output: inout [UInt8])
-    {
-        guard let end else { return }
-        object.name("as_of", to: &output)
-        if end == .zero {
-            JSONWriter.appendNull(to: &output)
-        } else {
-            JSONWriter.append(end.value - 1, to: &output)
-        }
+    /// The last sequence that the read sees: null if it sees none, and nil without the parameter.
+    static func json(end: Sequence?) -> (any JSONValue)? {
+        guard let end else { return nil }
+        return end == .zero ? RawJSON.null : end.value - 1
     }
 }

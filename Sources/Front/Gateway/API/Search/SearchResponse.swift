@@ -72,18 +72,7 @@ package enum SearchResponse {
                 output.append(contentsOf: names?.insert(into: row) ?? row)
             }
             array.close(to: &output)
-            if let count = result.count { object.member("count", count, to: &output) }
-            object.member("complete", result.isComplete, to: &output)
-            if let searched = result.searched { append(searched, in: &object, to: &output) }
-            search.horizon?.append(search.missing, in: &object, to: &output)
-            search.missing.append(in: &object, to: &output)
-            AsOfParameter.append(end: search.pastEnd, in: &object, to: &output)
-            if let next = result.next {
-                object.member("next", search.binding.cursor(next), to: &output)
-            }
-            if let query = search.request.typedQuery {
-                append(query, isEmpty: isEmpty, in: &object, to: &output)
-            }
+            object.members(of: summary(of: result, search, isEmpty: isEmpty), to: &output)
             object.close(to: &output)
         }
         let response = Response(
@@ -92,33 +81,33 @@ package enum SearchResponse {
         return dated(response, search, isEmpty: isEmpty)
     }
 
-    /// The members `read_as` and `hint`.
-    private static func append(
-        _ query: TypedQuery, isEmpty: Bool, in object: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
-        if query.isTranslated { object.member("read_as", query.text, to: &output) }
-        guard let hint = query.hint(isResultEmpty: isEmpty) else { return }
-        object.name("hint", to: &output)
-        var members = JSONObjectWriter(to: &output)
-        members.member("message", hint.message, to: &output)
-        if let corrected = hint.query { members.member("query", corrected, to: &output) }
-        members.close(to: &output)
+    /// The members of a page that follow its rows.
+    private static func summary(of result: SearchRun.Result, _ search: SearchRun, isEmpty: Bool)
+        -> JSONObject
+    {
+        let query = search.request.typedQuery
+        let hint = query?.hint(isResultEmpty: isEmpty)
+        var object: JSONObject = [
+            "count": result.count, "complete": result.isComplete,
+            "searched": result.searched.map(json(searched:)),
+            "expired": search.horizon?.json(search.missing),
+        ]
+        object += search.missing.json
+        object += [
+            "as_of": AsOfParameter.json(end: search.pastEnd),
+            "next": result.next.map { search.binding.cursor($0) },
+            "read_as": query?.isTranslated == true ? query?.text : nil,
+            "hint": hint.map { JSONObject(["message": $0.message, "query": $0.query]) },
+        ]
+        return object
     }
 
     static let searchedSchema: Schema = .object([
         .required("events", .integer()), .required("of", .integer()),
     ])
 
-    /// The member `searched`: how much of the log an incomplete search has read.
-    static func append(
-        _ searched: (events: UInt64, all: UInt64), in object: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
-        object.name("searched", to: &output)
-        var share = JSONObjectWriter(to: &output)
-        share.member("events", searched.events, to: &output)
-        share.member("of", searched.all, to: &output)
-        share.close(to: &output)
+    /// How much of the log an incomplete search has read.
+    static func json(searched: (events: UInt64, all: UInt64)) -> JSONObject {
+        ["events": searched.events, "of": searched.all]
     }
 }

@@ -60,7 +60,7 @@ enum SubscriptionJSON {
         }
         if let time = unread.oldestAt, let age = unread.ageSeconds {
             object.name("oldest_unread_at", to: &output)
-            time.appendJSON(to: &output)
+            time.orNull.appendJSON(to: &output)
             object.member("oldest_unread_age_seconds", age, to: &output)
         }
         object.close(to: &output)

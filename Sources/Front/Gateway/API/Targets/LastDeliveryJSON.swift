@@ -14,12 +14,11 @@ enum LastDeliveryJSON {
         at time: Timestamp, error: String?, in parent: inout JSONObjectWriter,
         to body: inout [UInt8]
     ) {
-        parent.name("last_delivery", to: &body)
-        var object = JSONObjectWriter(to: &body)
-        object.member("at", RFC3339.text(time), to: &body)
-        object.member("ok", error == nil, to: &body)
-        object.member("text", error ?? "delivered", to: &body)
-        object.close(to: &body)
+        parent.members(of: ["last_delivery": json(at: time, error: error)], to: &body)
+    }
+
+    static func json(at time: Timestamp, error: String?) -> JSONObject {
+        ["at": time, "ok": error == nil, "text": error ?? "delivered"]
     }
 
     /// Adds `mail_deliveries`, if mail to any of the recipients was tried.
@@ -27,20 +26,19 @@ enum LastDeliveryJSON {
         to recipients: [String], _ state: GatewayState, in parent: inout JSONObjectWriter,
         to body: inout [UInt8]
     ) {
-        let known = recipients.filter { ChatTarget($0) == nil }.compactMap { address in
-            state.directory?.targets.lastDelivery(to: TargetOutcome.name(ofMailTo: address))
-                .map { (address, $0) }
+        parent.members(of: ["mail_deliveries": mail(to: recipients, state)], to: &body)
+    }
+
+    /// The value of `mail_deliveries`; nil unless mail to any of the recipients was tried.
+    static func mail(to recipients: [String], _ state: GatewayState) -> [JSONObject]? {
+        let rows = recipients.filter { ChatTarget($0) == nil }.compactMap {
+            address -> JSONObject? in
+            let name = TargetOutcome.name(ofMailTo: address)
+            guard let last = state.directory?.targets.lastDelivery(to: name) else { return nil }
+            return [
+                "address": address, "last_delivery": json(at: last.time, error: last.outcome.error),
+            ]
         }
-        guard !known.isEmpty else { return }
-        parent.name("mail_deliveries", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for (address, last) in known {
-            array.element(to: &body)
-            var row = JSONObjectWriter(to: &body)
-            row.member("address", address, to: &body)
-            add(at: last.time, error: last.outcome.error, in: &row, to: &body)
-            row.close(to: &body)
-        }
-        array.close(to: &body)
+        return rows.isEmpty ? nil : rows
     }
 }
