@@ -2,20 +2,12 @@
 package enum UTF8Validation {
     /// The offset of the first byte in `range` that begins no well-formed sequence, or nil.
     package static func firstDefect(_ bytes: Span<UInt8>, in range: Range<Int>) -> Int? {
-        var offset = range.lowerBound
-        while offset < range.upperBound {
-            if offset + 8 <= range.upperBound,
-                bytes.littleEndian(UInt64.self, at: offset) & 0x8080_8080_8080_8080 == 0
-            {
-                offset += 8
-                continue
-            }
-            guard let length = sequenceLength(bytes, at: offset, end: range.upperBound) else {
-                return offset
-            }
-            offset += length
+        do {
+            _ = try UTF8Span(validating: bytes.extracting(range))
+            return nil
+        } catch {
+            return range.lowerBound + error.byteOffsets.lowerBound
         }
-        return nil
     }
 
     /// How many bytes the well-formed sequence at `offset` has, or nil when there is none.
