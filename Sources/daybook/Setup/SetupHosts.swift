@@ -1,3 +1,4 @@
+import Bytes
 import CommandLine
 import Linux
 import Records
@@ -64,14 +65,7 @@ struct SetupHosts: Equatable {
     }
 
     /// Whether it is a numeric address, IPv6 without brackets.
-    static func isAddress(_ name: String) -> Bool {
-        if name.contains(":") {
-            return name.utf8.allSatisfy { $0 != UInt8(ascii: "[") && $0 != UInt8(ascii: "%") }
-                && (try? SocketAddress.numeric("[\(name)]:0")) != nil
-        }
-        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
-        return parts.count == 4 && parts.allSatisfy { UInt8($0).map(String.init) == String($0) }
-    }
+    static func isAddress(_ name: String) -> Bool { IPAddressText.parse(Array(name.utf8)) != nil }
 
     /// Letters, digits and hyphens between dots; the last part is no number (RFC 1123 section 2.1).
     private static func isDomainName(_ name: String) -> Bool {

@@ -1,3 +1,4 @@
+import Bytes
 import Linux
 
 /// Chooses the names that a new web authority may vouch for: the given ones and their likely
@@ -25,7 +26,7 @@ struct NameConstraints {
     func covering(_ names: [String], beside present: [String] = []) -> [String] {
         let networks =
             present.filter { $0.hasPrefix("permitted;IP:") }
-            + names.filter(SetupHosts.isAddress).map {
+            + names.compactMap { IPAddressText.parse(Array($0.utf8)) }.map {
                 "permitted;IP:" + Self.network(of: $0)
             }
         let domains =
@@ -78,21 +79,15 @@ struct NameConstraints {
     }
 
     /// The /64 of IPv6, the /16 of a private IPv4 address, and a public one alone.
-    private static func network(of address: String) -> String {
-        if address.contains(":") {
-            let halves = address.split(separator: "::", omittingEmptySubsequences: false)
-                .map { $0.split(separator: ":") }
-            // A dotted end stands for two groups.
-            let missing = (address.contains(".") ? 7 : 8) - halves.joined().count
-            let groups = halves.joined(
-                separator: [Substring](repeating: "0", count: max(0, missing)))
-            return groups.prefix(4).joined(separator: ":") + "::/ffff:ffff:ffff:ffff::"
-        }
-        let parts = address.split(separator: ".").compactMap { UInt8($0) }
-        switch (parts[0], parts[1]) {
-        case (10, _), (127, _), (172, 16...31), (192, 168), (100, 64...127):
-            return "\(parts[0]).\(parts[1]).0.0/255.255.0.0"
-        default: return "\(address)/255.255.255.255"
-        }
+    private static func network(of address: [UInt8]) -> String {
+        let keptBytes: Int =
+            switch (address.count, address[0], address[1]) {
+            case (16, _, _): 8
+            case (_, 10, _), (_, 127, _), (_, 172, 16...31), (_, 192, 168), (_, 100, 64...127): 2
+            default: 4
+            }
+        let mask: [UInt8] = address.indices.map { $0 < keptBytes ? 0xFF : 0 }
+        return IPAddressText.text(zip(address, mask).map { $0 & $1 }) + "/"
+            + IPAddressText.text(mask)
     }
 }
