@@ -31,7 +31,7 @@ let alwaysOptimized: [CSetting] = [.unsafeFlags(["-O2"])]
 /// The folders of `Sources`. `Server`, the targets of commands and `daybook` stand beside them.
 let groups: [String: [String]] = [
     "System": [
-        "CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CSearch", "CZlib",
+        "CChecksum", "CCommit", "CCurl", "CLinux", "COpenSSL", "CSearch", "CZlib",
         "CZstd", "Linux",
     ],
     "Formats": [
@@ -111,7 +111,6 @@ let package = Package(
         .systemLibrary(
             name: "COpenSSL", path: folder(of: "COpenSSL"), pkgConfig: "openssl",
             providers: [.apt(["libssl-dev"])]),
-        .systemLibrary(name: "CIconv", path: folder(of: "CIconv")),
         .systemLibrary(
             name: "CZlib", path: folder(of: "CZlib"), pkgConfig: "zlib",
             providers: [.apt(["zlib1g-dev"])]),
@@ -127,7 +126,7 @@ let package = Package(
         module("JSON", imports: ["Bytes"]),
         module(
             "EventFiles",
-            imports: ["Bytes", "CIconv", "Compression", "Crypto", "JSON", "Records", "Times"]),
+            imports: ["Bytes", "Compression", "Crypto", "JSON", "Records", "Times"]),
         module("ImportSuggestions", imports: ["Bytes", "EventFiles", "JSON", "Records", "Times"]),
         module("Records", imports: ["Bytes", "Crypto", "HTTPWire", "JSON"]),
         module("Times", imports: ["Bytes", "Records"]),
@@ -221,7 +220,7 @@ let package = Package(
             "Server",
             imports: [
                 "Bytes", "CConsole", "ClusterClient", "Columns", "Compression", "Consensus",
-                "Crypto", "Delivery", "Diagnosis", "Enrolment", "EventFiles", "Gateway", "HTTPWire",
+                "Crypto", "Delivery", "Diagnosis", "Enrolment", "Gateway", "HTTPWire",
                 "JSON", "Ledger", "Linux", "Maintenance",
                 "Monitoring", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
                 "SegmentLog", "Times", "Transparency",

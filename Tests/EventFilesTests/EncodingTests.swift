@@ -9,25 +9,32 @@ struct EncodingTests {
     private let text = "{\"a\":\"Prüfen 漢 👩\"}\n"
     private var line: String { "1 \(text.dropLast())" }
 
-    @Test func `marks name the encoding, and UTF-16 is known without one`() throws {
+    @Test func `marks name the encoding`() throws {
         let utf32 = text.unicodeScalars.flatMap { scalar -> [UInt8] in
             (0..<4).map { UInt8(scalar.value >> (8 * UInt32($0)) & 0xFF) }
         }
         let files: [[UInt8]] = [
             [0xEF, 0xBB, 0xBF] + Array(text.utf8), [0xFF, 0xFE] + text.utf16(),
-            [0xFE, 0xFF] + text.utf16(isBigEndian: true), text.utf16(),
-            text.utf16(isBigEndian: true),
-            [0xFF, 0xFE, 0, 0] + utf32,
+            [0xFE, 0xFF] + text.utf16(isBigEndian: true), [0xFF, 0xFE, 0, 0] + utf32,
         ]
         for bytes in files {
             for step in [1, 3, 1_000] { #expect(try ReadFile(bytes, step: step).lines == [line]) }
         }
     }
 
+    @Test(arguments: ["utf-16le", "utf-16be"])
+    func `UTF-16 without a mark is refused, and read when it is stated`(_ name: String) throws {
+        let bytes = text.utf16(isBigEndian: name == "utf-16be")
+        for other in [nil, "windows-1252"] {
+            #expect(refusal(bytes) { $0.encoding = other }?.contains("--encoding utf-16le") == true)
+        }
+        #expect(try ReadFile(bytes) { $0.encoding = name }.lines == [line])
+    }
+
     @Test func `half a pair is no character`() throws {
         var bytes = [0xFF, 0xFE] + "{\"a\":\"x\"}\n{}\n".utf16()
         bytes[15] = 0xD8
-        #expect(try ReadFile(bytes).lines == ["1 ! \(EventFile.noCharacter) (column 7)", "2 {}"])
+        #expect(refusal(bytes) == "is not UTF-16LE in line 1: correct that line")
     }
 
     @Test(
@@ -36,31 +43,25 @@ struct EncodingTests {
             ("macintosh", [0x50, 0x72, 0x9F, 0x66, 0x65, 0x6E]),
             ("cp850", [0x50, 0x72, 0x81, 0x66, 0x65, 0x6E]),
         ] as [(String, [UInt8])])
-    func `an older encoding is named, and read when it is stated`(
+    func `an older encoding is refused, and read when it is stated`(
         _ name: String, _ word: [UInt8]
     ) throws {
         let bytes = Array("{\"a\":\"".utf8) + word + Array("\"}\n".utf8)
         #expect(
-            refusal(bytes)
-                == "is not UTF-8 but probably \(name) (sample: “Prüfen”): use --encoding \(name)"
-        )
+            refusal(bytes)?.hasPrefix("is not UTF-8 in line 1: name the file's encoding") == true)
         for step in [1, 1_000] {
             let file = try ReadFile(bytes, step: step) { $0.encoding = name }
             #expect(file.lines == ["1 {\"a\":\"Prüfen\"}"])
         }
     }
 
-    @Test func `Japanese text of Windows is recognised, and keeps its backslashes`() throws {
+    @Test func `Japanese text of Windows keeps its backslashes`() throws {
         // 受注, and ① with a kanji whose second byte is that of a backslash.
         let word: [UInt8] = [0x8E, 0xF3, 0x92, 0x8D, 0x87, 0x40, 0x95, 0x5C]
         let bytes = Array(#"{"a":"C:\\"#.utf8) + word + Array("~\"}".utf8)
-        #expect(refusal(bytes)?.hasSuffix("use --encoding cp932") == true)
         for name in ["cp932", "Shift_JIS", "sjis"] {
             #expect(try ReadFile(bytes) { $0.encoding = name }.lines == [#"1 {"a":"C:\\受注①表~"}"#])
         }
-        // "élève" of a Mac is two kanji as well.
-        let french = Array("{\"a\":\"".utf8) + [0x8E, 0x6C, 0x8F, 0x76] + Array("e\"}".utf8)
-        #expect(refusal(french)?.hasSuffix("use --encoding macintosh") == true)
     }
 
     @Test func `a letter that waits for an accent is not lost at the end`() throws {
@@ -76,12 +77,48 @@ struct EncodingTests {
         #expect(marked.lines == [line])
         #expect(
             refusal(utf8) { $0.encoding = "no-such" }?.contains("unknown encoding no-such") == true)
-        // One letter that somebody pasted does not make another encoding of a file.
-        let mixed = utf8 + [0x7B, 0x22, 0xFC, 0x22, 0x3A, 0x31, 0x7D, 0x0A] + utf8
+    }
+
+    @Test(arguments: [7, 100_000])
+    func `one invalid byte anywhere is an objection to the file`(step: Int) throws {
+        let count = EventFile.headBytes / text.utf8.count + 100
+        let good = Array(String(repeating: text, count: count).utf8)
+        func objection(_ tail: [UInt8], mayGrow: Bool = false) throws -> String? {
+            var options = EventFile.Options(parameters: parameters)
+            options.mayGrow = mayGrow
+            var file = EventFile(options)
+            let bytes = good + tail
+            for start in stride(from: 0, to: bytes.count, by: step) {
+                file.append(Array(bytes[start...].prefix(step)))
+                while try file.next() != nil {}
+            }
+            file.end()
+            while try file.next() != nil {}
+            return file.objection
+        }
+        let expected = "is not UTF-8 in line \(count + 1):"
+        #expect(try objection([]) == nil)
         #expect(
-            try ReadFile(mixed).lines == [
-                line, "2 ! \(EventFile.noCharacter) (column 3)", "3 \(text.dropLast())",
-            ])
+            try objection(Array("{\"a\":\"".utf8) + [0xFC, 0x22, 0x7D, 0x0A])?.hasPrefix(expected)
+                == true)
+        // The file ends within a character, which its writer may still complete.
+        let cut = Array("{\"a\":\"漢".utf8.dropLast())
+        #expect(try objection(cut)?.hasPrefix(expected) == true)
+        #expect(try objection(cut, mayGrow: true) == nil)
+    }
+
+    @Test func `a resumed import objects to no character that lies in two pieces`() throws {
+        let bytes = Array(String(repeating: text, count: 20).utf8)
+        let place = try ReadFile(bytes).events[15].next
+        var file = EventFile(EventFile.Options(parameters: parameters), from: place)
+        var count = 0
+        for byte in bytes {
+            file.append([byte])
+            while try file.next(judgesNow: file.hasLine) != nil { count += 1 }
+        }
+        file.end()
+        while try file.next() != nil { count += 1 }
+        #expect(count == 4 && file.objection == nil)
     }
 
     @Test func `gzip is unpacked, in pieces and members, and its end is missed`() throws {

@@ -80,9 +80,6 @@ struct TableFileTests {
             try ReadFile(Self.header + joined).lines.prefix(2) == [
                 "2 ! 5 cells in 6 columns, over several lines: is a quote missing?", event(3, "a"),
             ])
-        var bytes = Array((Self.header + "x,s,h,f,t\né,s,h,f,t\n").utf8)
-        bytes[Self.header.utf8.count] = 0xFC
-        #expect(try ReadFile(bytes).lines == ["2 ! \(EventFile.noCharacter)", event(3, "é")])
     }
 
     @Test func `FileMaker's files with tabs have quotes as text`() throws {

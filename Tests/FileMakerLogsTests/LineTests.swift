@@ -1,3 +1,4 @@
+import Bytes
 import FileMakerLogs
 import Testing
 
@@ -17,7 +18,8 @@ import Testing
         text.split(separator: "\n").map { $0 + end }.joined()
     }
 
-    private static let encodings: [[UInt8]] = {
+    /// Files, each with the value of `--encoding` that it needs.
+    private static let encodings: [(bytes: [UInt8], stated: String?)] = {
         let windows: String = ending("\r\n")
         let little: [UInt8] = windows.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
         let big: [UInt8] = windows.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
@@ -25,15 +27,18 @@ import Testing
         let texts: [String] = [
             windows, ending("\r"), ending(" \t\n\n"), "\u{FEFF}" + text, "\0\0\0\0\0" + text,
         ]
-        return texts.map { Array($0.utf8) } + [
-            [0xFF, 0xFE] + little, little, [0xFE, 0xFF] + big, big, latin,
+        let known: [[UInt8]] =
+            texts.map { Array($0.utf8) } + [[0xFF, 0xFE] + little, [0xFE, 0xFF] + big]
+        return known.map { ($0, nil) } + [
+            (little, "utf-16le"), (big, "utf-16be"), (latin, "windows-1252"),
         ]
     }()
 
     @Test(arguments: encodings.indices)
     func `every encoding and line end gives the same run, also byte by byte`(index: Int) throws {
-        let bytes: [UInt8] = Self.encodings[index]
+        let (bytes, stated) = Self.encodings[index]
         var recording = Recording()
+        recording.options.encoding = stated.flatMap { TextEncoding(named: $0) }
         var lines: Int = 0
         for count in 0...bytes.count {
             let logs = Logs(contents: ["EVENT.LOG": Array(bytes[..<count])])

@@ -53,7 +53,12 @@ enum LogTrial {
     ]
     /// In milliseconds, for the digits 0 to 7.
     private static let delays: [Int64] = [0, 1, 50, 1_500, 5_000, 60_000, 3_600_000, 86_400_000]
-    private static let options: CollectOptions = .init()
+    /// Every byte is a character in this encoding.
+    private static let options: CollectOptions = {
+        var options = CollectOptions()
+        options.encoding = TextEncoding(named: "iso-8859-1")
+        return options
+    }()
     /// So few that short inputs settle entries.
     private static let recentLimit: Int = 4
 
@@ -164,6 +169,8 @@ enum LogTrial {
         var events: [RunEvent] = []
         do {
             _ = try collector.read(folder.logs, options: options) { events.append($0) }
+        } catch let error as UndecodableLog {
+            precondition(!folder.isOrdered && events.isEmpty, error.problem)
         } catch {
             preconditionFailure("files that do not change cannot be read: \(error)")
         }

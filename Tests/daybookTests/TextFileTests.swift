@@ -45,7 +45,7 @@ struct TextFileTests {
             _ = try with(bytes) { path in
                 #expect(
                     throws: CommandFailure(
-                        .local, "\(path) is not UTF-8 text: save it as UTF-8")
+                        .local, "\(path) is not UTF-8 text in line 1: save it as UTF-8")
                 ) { try UserCommand.password(path) }
             }
         }

@@ -1,3 +1,4 @@
+import Bytes
 package import CommandLine
 import FileMakerLogs
 import Linux
@@ -26,6 +27,9 @@ package enum CollectCommand {
                 .value(
                     "date-order", "ORDER",
                     "mdy, dmy or ymd, for due times (default: detected from the log)"),
+                .value(
+                    "encoding", "NAME", "encoding of lines that are not UTF-8, such as windows-1252"
+                ),
                 .value(
                     "ignore-errors", "CODES",
                     "FileMaker error codes that do not count as a failure, or none",
@@ -97,6 +101,12 @@ package enum CollectCommand {
             guard let order else { throw UsageError("--date-order must be mdy, dmy or ymd") }
             return order
         }
+        options.encoding = try arguments.value("encoding").map { name in
+            guard let encoding = TextEncoding(named: name) else {
+                throw UsageError("--encoding \(name) is unknown: `iconv -l` lists the known ones")
+            }
+            return encoding
+        }
         if let text = arguments.value("ignore-errors") { options.ignoredCodes = try codes(text) }
         options.defaultFile = arguments.value("default-file") ?? options.defaultFile
         guard (1...Limits.longStringBytes).contains(options.defaultFile.utf8.count) else {
@@ -115,6 +125,13 @@ package enum CollectCommand {
             }
             return code
         }
+    }
+}
+
+extension UndecodableLog {
+    var message: String {
+        "\(problem), so nothing new is recorded: \(advice). For the service, set DAYBOOK_ENCODING "
+            + "in /etc/daybook/collect.conf and restart it"
     }
 }
 

@@ -53,9 +53,6 @@ struct CollectNotices {
         for name in lines.shorterFiles {
             warn("\(name) is shorter than when it was last read, and has no new lines")
         }
-        if lines.notUnicode > 0 {
-            warn("some lines are not Unicode, and were read as Windows-1252")
-        }
         if totals.report.unmatched.forgottenRuns > 0 {
             warn(
                 "more than \(CollectLimits.schedules) runs are open at once: the oldest stay "

@@ -54,6 +54,8 @@ struct LogFolder {
                     .local, "\(error.name) keeps being overwritten: try again after the copy")
             } catch is LogOverwritten {
                 continue
+            } catch let error as UndecodableLog {
+                throw CommandFailure(.refused, error.message)
             }
         }
     }

@@ -22,6 +22,8 @@ final class LogFollower {
     private let isJSON: Bool
     private var versions: [LogFolder.Version] = []
     private var readAt: UInt64 = 0
+    /// When logs that could not be decoded are tried again. Each try may read them whole.
+    private var retryAt: UInt64 = 0
     /// When each provisional run was first seen.
     private var heldSince: [String: UInt64] = [:]
     private var isUnsaved: Bool = false
@@ -61,6 +63,7 @@ final class LogFollower {
     }
 
     private func poll() throws {
+        guard Clock.monotonicNanoseconds() >= retryAt else { return }
         do {
             let folder = try LogFolder(path, stop: stop)
             let now: UInt64 = Clock.monotonicNanoseconds()
@@ -73,6 +76,9 @@ final class LogFollower {
             isFailureReported = false
         } catch is LogOverwritten {
             // The next poll reads the new file.
+        } catch let error as UndecodableLog {
+            collection.notices.warn(error.message)
+            retryAt = Clock.monotonicNanoseconds() + Self.rereadNanoseconds
         } catch let error as SystemError {
             reportFailure("\(error)")
         } catch let failure as CommandFailure where failure.code == .local {

@@ -6,19 +6,16 @@ package enum TextFile {
     /// Its text without the mark. Throws what the file is instead, by its name.
     package static func read(_ path: String, limit: Int) throws -> String {
         let bytes: [UInt8] = try contents(of: path, limit: limit)
-        let mark = ByteOrderMark(bytes.span, in: 0..<bytes.count)
-        let rest = bytes.dropFirst(mark?.byteCount ?? 0)
-        let text: String?
-        switch mark {
-        case nil, .utf8: text = String(validating: rest, as: UTF8.self)
-        case .utf16LittleEndian: text = String(validating: units(rest, low: 0), as: UTF16.self)
-        case .utf16BigEndian: text = String(validating: units(rest, low: 1), as: UTF16.self)
+        let text: [UInt8] = TextDecoder.decodeByMark(bytes) ?? bytes
+        // Zeros are valid UTF-8, but mean UTF-16 without a mark.
+        let end: Int = text.firstIndex(of: 0) ?? text.count
+        let valid: Int = UTF8Validation.firstDefect(text.span, in: 0..<end) ?? end
+        guard valid == text.count else {
+            let line: Int = 1 + text[..<valid].count { $0 == 0x0A }
+            throw CommandFailure(
+                .local, "\(path) is not UTF-8 text in line \(line): save it as UTF-8")
         }
-        // Zeros are UTF-16 without a mark.
-        guard let text, !text.utf8.contains(0) else {
-            throw CommandFailure(.local, "\(path) is not UTF-8 text: save it as UTF-8")
-        }
-        return text
+        return String(decoding: text, as: UTF8.self)
     }
 
     /// Its bytes as they are. The error for a longer file than `limit` gives that number.
@@ -29,13 +26,6 @@ package enum TextFile {
             guard error.isTooLarge else { throw error }
             throw CommandFailure(
                 .local, "\(path) is larger than \(limit) bytes, the limit for this kind of file")
-        }
-    }
-
-    /// Two bytes each, the lower one at `low`.
-    private static func units(_ bytes: ArraySlice<UInt8>, low: Int) -> [UInt16] {
-        stride(from: bytes.startIndex, to: bytes.endIndex - 1, by: 2).map {
-            UInt16(bytes[$0 + low]) | UInt16(bytes[$0 + 1 - low]) << 8
         }
     }
 }

@@ -116,8 +116,7 @@ package struct EventFile {
     private var isPackingKnown = false
     /// Unpacked, and not decoded yet.
     private var bytes: [UInt8] = []
-    private var decoding: TextDecoding?
-    private var encodingName = ""
+    private var decoding: FileText?
     private var text = TextWindow()
     private var form: Form?
     /// Where the last event ended, or reading began.
@@ -148,6 +147,7 @@ package struct EventFile {
     /// How the file is read, for people.
     package var summary: String {
         let packing = inflation == nil ? "" : ", gzip"
+        let encodingName = decoding?.encoding.name ?? ""
         switch form {
         case .table(let table): return "\(table.summary), \(encodingName)\(packing)"
         case .json, nil: return "JSON, \(encodingName)\(packing)"
@@ -182,9 +182,10 @@ package struct EventFile {
 
     /// Why the events so far may be misread, and what settles it; to be put behind the file's name.
     package var objection: String? {
-        switch form {
-        case .json(let events): firstObjection ?? events.completion.objection
-        case .table(let table): firstObjection ?? table.objection
+        let first = decoding?.objection ?? firstObjection
+        return switch form {
+        case .json(let events): first ?? events.completion.objection
+        case .table(let table): first ?? table.objection
         case nil: nil
         }
     }
@@ -219,6 +220,7 @@ package struct EventFile {
                 return event
             }
             guard try refill() else { return nil }
+            try validateText()
         }
     }
 
@@ -248,15 +250,17 @@ package struct EventFile {
 
     private mutating func decode(isAtEnd: Bool) {
         text.compact()
-        if EncodingJudgement.latin1Names.contains(encodingName), firstObjection == nil,
-            bytes.contains(where: { $0 & 0xE0 == 0x80 })
-        {
-            firstObjection =
-                "has control characters that are €, dashes or quotes on Windows: use --encoding windows-1252"
-        }
-        decoding?.decode(bytes, isAtEnd: isAtEnd, to: &text.bytes)
+        decoding?.decode(bytes, isAtEnd: isAtEnd, to: &text)
         bytes.removeAll(keepingCapacity: true)
-        text.isAtEnd = isAtEnd
+    }
+
+    /// Invalid text is an `objection`. In the head it is an error, since it would mislead the
+    /// judgement of form and header.
+    private mutating func validateText() throws(UnreadableFile) {
+        guard let offset = decoding?.objectToInvalidText(in: text), form == nil,
+            offset < Self.headBytes, let objection = decoding?.objection
+        else { return }
+        throw UnreadableFile(objection)
     }
 
     /// Unpacks a piece into `bytes`; true at the end of the file.
@@ -297,6 +301,7 @@ package struct EventFile {
             guard try refill() || now else { return false }
         }
         text.judgeLineEnd()
+        try validateText()
         do throws(UnreadableFile) {
             form = try judgeForm()
             return true
@@ -317,10 +322,8 @@ package struct EventFile {
         guard isOver || now || bytes.count >= Self.headBytes else { return false }
         if let name = ForeignFormat.name(bytes) { throw UnreadableFile(name) }
         let head = Array(bytes.prefix(Self.headBytes))
-        let (name, markBytes) = try EncodingJudgement.judge(head, asked: options.encoding)
-        decoding = TextDecoding(try EncodingJudgement.encoding(name))
-        encodingName = name
-        bytes.removeFirst(markBytes)
+        decoding = try FileText(head: head, options)
+        bytes.removeFirst(decoding?.mark?.byteCount ?? 0)
         decode(isAtEnd: isOver)
         return true
     }

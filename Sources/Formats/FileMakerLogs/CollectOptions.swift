@@ -1,3 +1,4 @@
+package import Bytes
 package import Records
 package import Times
 
@@ -16,6 +17,8 @@ package struct CollectOptions: Sendable {
     package var ignoredCodes: [Int] = standardIgnoredCodes
     package var defaultFile: String = standardFile
     package var application: String?
+    /// The encoding of text that is not UTF-8, where no byte order mark names it.
+    package var encoding: TextEncoding?
 
     package init() {}
 }

@@ -20,13 +20,15 @@ package struct LogCollector {
 
     /// Reads what is new in `files`, and passes each run that may have changed to `emit`, once.
     ///
-    /// A run that is not `isFinal` is passed again by the next read. Throws `LogOverwritten`, and what
-    /// the files and `emit` throw.
+    /// A run that is not `isFinal` is passed again by the next read. Throws `LogOverwritten`, what the
+    /// files and `emit` throw, and `UndecodableLog` before it has passed any run.
     package mutating func read(
         _ files: [LogFile], options: CollectOptions, emit: (RunEvent) throws -> Void
     ) throws -> ReadReport {
         var next: LogCollector = self
         next.settled.options = options
+        var files = files
+        for index in files.indices { files[index].statedEncoding = options.encoding }
         let plans = try LogKind.allCases.map {
             try ReadPlan($0, in: files, from: positions[$0.rawValue])
         }

@@ -1,6 +1,5 @@
 import Bytes
 import Compression
-import EventFiles
 import Gateway
 import HTTPWire
 import Records
@@ -21,7 +20,8 @@ extension GatewayServer {
     /// that cannot be converted is refused later, as invalid UTF-8.
     private func admitAsUTF8(_ connection: ClientConnection, now: Instant) {
         guard let (charset, limit) = core.declaredCharset(connection.http),
-            let text = Charset.utf8(connection.http.bytes.span.copy(connection.http.body), charset)
+            let text = TextDecoder.decode(
+                connection.http.bytes.span.copy(connection.http.body), charset: charset)
         else { return admit(connection, isOversized: false, now: now) }
         connection.http.replaceBody(connection.http.bytesBeforeBody + text)
         admit(connection, isOversized: text.count > limit, now: now)

@@ -25,7 +25,7 @@ def site(scratch):
 
 
 def line(number, text, host="fms", stamp=STAMP):
-    return f"{stamp}\tInformation\t{number}\t{host}\t{text}\n".encode(errors="surrogateescape")
+    return f"{stamp}\tInformation\t{number}\t{host}\t{text}\n".encode()
 
 
 def run(name, host="fms", stamp=STAMP):
@@ -131,7 +131,7 @@ ODD_RUNS = {
     "empty-name": run(""),
     "name-of-60000-bytes": run("ä" * 30_000),
     "names-that-differ-after-300-bytes": run("x" * 300 + "1") + run("x" * 300 + "2"),
-    "invalid-utf8-and-nul": run("caf\udce9 \0 \udcff"),
+    "nul": run("a \0 b"),
     "empty-host": run("odd", ""),
     "long-host": run("odd", "h" * 5000),
     "year-1": run("odd", stamp="0001-01-01 00:00:00.000 +2359"),

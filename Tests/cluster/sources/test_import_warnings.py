@@ -117,14 +117,6 @@ def test_longer_rows_are_refused_if_a_column_that_matters_may_have_moved(append,
     assert "2 would be refused" in append(log, *suggested(append, log), "--dry-run", code=1).stdout
 
 
-@pytest.mark.parametrize(("encoding", "text"), [("gbk", "备份已经完成"), ("cp949", "백업완료"), ("windows-1251", "Готово")])
-def test_text_in_another_script_is_not_called_western(server, tmp_path, encoding, text):
-    path = tmp_path / "runs.csv"
-    path.write_bytes(f"at,message\n2026-11-24 08:00,{text}\n".encode(encoding))
-    said = server.run("append", path, "--dry-run", code=1).stderr
-    assert f"--encoding {encoding} (“{text}”)" in said and "probably" not in said
-
-
 def test_a_number_that_never_changes_has_not_moved(append):
     log = "at,status,worker_id\n2026-11-24 08:00,ok,1\n2026-11-24 09:00,failed,1,eu\n2026-11-24 10:00,ok,1,us\n"
     assert "2 ok, 1 failed" in append(log, *suggested(append, log), "--dry-run").stdout

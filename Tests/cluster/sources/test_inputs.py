@@ -67,7 +67,7 @@ ROWS = [
     Row("filemaker-jsonformatelements-cr.json", pair("fmcr")),
     Row("trailing-comma-each-line.ndjson", pair("tc")),
     Row("wrapped-object.json", {"in-wrap-1": {}, "in-wrap-2": {}}, says=("under events",)),
-    Row("windows1252.ndjson", says=("windows-1252", "“Prüfen”", "--encoding windows-1252"), code=1),
+    Row("windows1252.ndjson", says=("is not UTF-8 in line 1", "--encoding windows-1252"), code=1),
     Row("windows1252.ndjson", pair("w1252"), flags=("--encoding", "windows-1252")),
     Row("excel-comma.csv", {"comma-1": FIRST, "comma-2": SECOND}),
     Row("excel-unicode-text-utf16.txt", {"utxt-1": FIRST, "utxt-2": SECOND}),

@@ -24,7 +24,7 @@ package enum ImportFlags {
         .toggle("derive-id", "make a unique_id from the contents of each row that has none"),
         .toggle("keep-repeats", "with --derive-id, record identical rows as events of their own"),
         .toggle("other-to-notes", "put all other columns into notes, under their names"),
-        .value("encoding", "NAME", "encoding of a file that is not Unicode, such as windows-1252"),
+        .value("encoding", "NAME", "encoding of a file that is not UTF-8, such as windows-1252"),
         .value("from-line", "N", "begin at this line of the file"),
     ]
 

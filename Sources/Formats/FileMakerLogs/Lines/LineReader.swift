@@ -13,7 +13,7 @@ struct LinePosition: Equatable {
     var followsReturn: Bool = false
 }
 
-/// Splits a file in UTF-8 or UTF-16 into lines that end in LF, CR LF or CR.
+/// Splits a file into lines that end in LF, CR LF or CR, and gives them as UTF-8.
 struct LineReader {
     /// How much of a file's start identifies it.
     static let headBytes: Int = 1_024
@@ -28,12 +28,13 @@ struct LineReader {
 
     private let file: LogFile
     let head: [UInt8]
-    /// Bytes of a code unit: 1, or 2 in UTF-16.
+    private var decoder: LineDecoder
+    /// Bytes of a code unit.
     private let unit: Int
     private let isBigEndian: Bool
     private var buffer: [UInt8] = []
-    /// The last line of a UTF-16 file in UTF-8.
-    private var converted: [UInt8] = []
+    /// The last line, unless it was UTF-8 already.
+    private var converted: (text: [UInt8], isValid: Bool)?
     /// The file offset of the buffer's first byte.
     private var bufferOffset: Int
     private var lineStart: Int = 0
@@ -48,21 +49,19 @@ struct LineReader {
 
     init(_ file: LogFile, from position: LinePosition) throws {
         let head: [UInt8] = try file.read(0..<min(file.size, Self.headBytes))
-        let mark: ByteOrderMark? = ByteOrderMark(head.span, in: head.indices)
-        // Without a mark, UTF-16 shows in the zero half of the first two characters.
-        let zeros: [Bool] = head.prefix(4).map { $0 == 0 }
-        let isBig: Bool = mark == .utf16BigEndian || zeros == [true, false, true, false]
-        let isLittle: Bool = mark == .utf16LittleEndian || zeros == [false, true, false, true]
+        decoder = try LineDecoder(file, head: head)
         self.file = file
         self.head = head
         self.position = position
-        isBigEndian = isBig
-        unit = isBig || isLittle ? 2 : 1
+        isBigEndian = decoder.encoding.isBigEndian
+        unit = decoder.encoding.unitBytes
         bufferOffset = position.offset
     }
 
     /// The bytes that the last line's range refers to.
-    var text: [UInt8] { unit == 1 ? buffer : converted }
+    var text: [UInt8] { converted?.text ?? buffer }
+    /// Whether the last line could be decoded.
+    var isTextValid: Bool { converted?.isValid ?? true }
 
     /// The next complete line. One that is too long is reported even if it has no end yet.
     mutating func next() throws -> Line? {
@@ -88,7 +87,8 @@ struct LineReader {
             position.lineCount += 1
             lineNumber = position.lineCount
             if isTooLong || range.count > CollectLimits.lineBytes * unit { return .tooLong }
-            return .text(unit == 1 ? range : convert(range))
+            converted = decoder.decode(buffer, range)
+            return .text(converted?.text.indices ?? range)
         }
         guard isTooLong else { return nil }
         lineNumber = position.lineCount + 1
@@ -108,19 +108,20 @@ struct LineReader {
     }
 
     private mutating func nextWideLineEnd() -> Int? {
-        while scanned + 2 <= buffer.count {
-            let character: UInt16 = codeUnit(at: scanned)
+        while scanned + unit <= buffer.count {
+            let character: UInt32 = codeUnit(at: scanned)
             if character == 0x0A || character == 0x0D { return scanned }
-            scanned += 2
+            scanned += unit
         }
         return nil
     }
 
-    private func codeUnit(at index: Int) -> UInt16 {
-        let first = UInt16(buffer[index])
-        guard unit == 2 else { return first }
-        let second = UInt16(buffer[index + 1])
-        return isBigEndian ? first << 8 | second : second << 8 | first
+    private func codeUnit(at index: Int) -> UInt32 {
+        var value: UInt32 = 0
+        for place in 0..<unit {
+            value = value << 8 | UInt32(buffer[index + (isBigEndian ? place : unit - 1 - place)])
+        }
+        return value
     }
 
     /// Drops the lines that were returned, and reads a chunk. False at the end of the file.
@@ -137,13 +138,5 @@ struct LineReader {
         chunkBytes = min(chunkBytes * 2, Self.largestChunkBytes)
         buffer.append(contentsOf: chunk)
         return !chunk.isEmpty
-    }
-
-    private mutating func convert(_ range: Range<Int>) -> Range<Int> {
-        let units: [UInt16] = stride(from: range.lowerBound, to: range.upperBound, by: 2).map {
-            codeUnit(at: $0)
-        }
-        converted = Array(String(decoding: units, as: UTF16.self).utf8)
-        return converted.indices
     }
 }

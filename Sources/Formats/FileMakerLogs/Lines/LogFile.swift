@@ -1,3 +1,5 @@
+import Bytes
+
 /// One of the three logs that tell of runs.
 package enum LogKind: Int, CaseIterable, Sendable {
     case event
@@ -38,6 +40,8 @@ package struct LogFile {
     let size: Int
     /// Returns the bytes in a range, or fewer if the file has been truncated.
     let read: (Range<Int>) throws -> [UInt8]
+    /// The `CollectOptions.encoding` of the read.
+    var statedEncoding: TextEncoding?
 
     /// nil if `name` is not that of a log.
     package init?(name: String, size: Int, read: @escaping (Range<Int>) throws -> [UInt8]) {

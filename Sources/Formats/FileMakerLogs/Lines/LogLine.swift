@@ -1,17 +1,11 @@
-import Bytes
 import Records
 
 /// One line, split into its columns.
 struct LogLine {
     private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
-    /// The characters of the bytes 0x80 to 0x9F. The others are those of Unicode.
-    private static let windows1252: [Unicode.Scalar] = Array(
-        "€\u{FFFD}‚ƒ„…†‡ˆ‰Š‹Œ\u{FFFD}Ž\u{FFFD}\u{FFFD}‘’“”•–—˜™š›œ\u{FFFD}žŸ".unicodeScalars)
 
     /// The line without white space at its ends.
     let text: TextScanner
-    /// False if it was read as Windows-1252.
-    let isUnicode: Bool
     /// nil if the line does not begin with a time.
     let time: LineTime?
     /// The rest of the line after the time.
@@ -21,8 +15,6 @@ struct LogLine {
         var text = TextScanner(bytes, range)
         text.trim()
         if text.take(prefix: Self.byteOrderMark) { text.trim() }
-        isUnicode = UTF8Validation.firstDefect(bytes.span, in: text.start..<text.end) == nil
-        if !isUnicode { text = Self.convertedFromWindows1252(text) }
         self.text = text
         time = LineTime(taking: &text)
         columns = text
@@ -76,15 +68,5 @@ struct LogLine {
     private static func isError(level: TextScanner) -> Bool {
         level.first != UInt8(ascii: "I") && level.first != UInt8(ascii: "W")
             && OutcomeDecision.reportsFailure(status: level.text(cutTo: 32))
-    }
-
-    private static func convertedFromWindows1252(_ text: TextScanner) -> TextScanner {
-        var converted: [UInt8] = []
-        for byte in text.bytes[text.start..<text.end] {
-            let scalar: Unicode.Scalar =
-                byte & 0xE0 == 0x80 ? windows1252[Int(byte - 0x80)] : Unicode.Scalar(byte)
-            UTF8.encode(scalar) { converted.append($0) }
-        }
-        return TextScanner(converted, converted.indices)
     }
 }

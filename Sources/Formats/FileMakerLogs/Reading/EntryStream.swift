@@ -67,7 +67,12 @@ final class EntryStream {
             part?.cursor.continuationsLeft = 0
             return true
         }
-        read(LogLine(bytes, range))
+        let logLine = LogLine(bytes, range)
+        // No text of a line without a time reaches an event.
+        if reader?.isTextValid == false, logLine.time != nil, let reader, let part {
+            throw UndecodableLog(line: reader.lineNumber, of: part.file)
+        }
+        read(logLine)
         return true
     }
 
@@ -104,7 +109,6 @@ final class EntryStream {
         part?.cursor.continuationsLeft = CollectLimits.continuationLines
         if case .understood = result {
             if entry.id != MessageID.stepError { part?.cursor.continuationsLeft = 0 }
-            if !line.isUnicode { report.notUnicode += 1 }
             return queue.append(entry)
         }
         if case .notUnderstood(let reason) = result { refuse(line, reason) }

@@ -130,8 +130,8 @@ struct ReadPlan {
     }
 
     private static func lastTime(in file: LogFile) throws -> Int? {
-        // An even offset, for UTF-16.
-        let start = LinePosition(offset: max(file.size - probedBytes, 0) & ~1)
+        // The offset is that of a whole code unit.
+        let start = LinePosition(offset: max(file.size - probedBytes, 0) & ~3)
         var reader = try LineReader(file, from: start)
         var last: Int?
         while let line = try reader.next() { last = time(of: line, reader) ?? last }

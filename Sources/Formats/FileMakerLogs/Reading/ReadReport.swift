@@ -25,8 +25,6 @@ package struct LineReport: Equatable, Sendable {
     package var notUnderstood: Int = 0
     /// Those of `notUnderstood` that are beyond `CollectLimits.lineBytes`.
     package var tooLong: Int = 0
-    /// Lines about runs that were read as Windows-1252.
-    package var notUnicode: Int = 0
     /// The first of `notUnderstood`.
     package var refusedLines: [RefusedLine] = []
     package var gaps: [LogGap] = []
@@ -39,7 +37,6 @@ package struct LineReport: Equatable, Sendable {
         lines += other.lines
         notUnderstood += other.notUnderstood
         tooLong += other.tooLong
-        notUnicode += other.notUnicode
         refusedLines = Array((refusedLines + other.refusedLines).prefix(CollectLimits.shownLines))
         gaps += other.gaps
         unfinishedFiles += other.unfinishedFiles

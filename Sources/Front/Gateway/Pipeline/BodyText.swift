@@ -7,7 +7,8 @@ enum BodyText {
     /// message.
     static func range(_ bytes: Span<UInt8>, _ body: Range<Int>) throws(Refusal) -> Range<Int> {
         switch ByteOrderMark(bytes, in: body) {
-        case nil: return body
+        // UTF-32 that begins with zeros is refused later, as any other bytes that are no text.
+        case nil, .utf32BigEndian: return body
         case let mark? where mark == .utf8:
             return (body.lowerBound + mark.byteCount)..<body.upperBound
         default:

@@ -38,8 +38,11 @@ package struct RefusedPosts: Sendable {
     ) {
         let (head, bytes) = (http.head, http.bytes.span)
         guard state.knowsDirectory, Self.isPost(head, bytes, state.router) else { return }
-        // Without its zeros, a token in UTF-16 is found too.
-        let request = bytes.copy(head.methodRange.lowerBound..<bytes.count).filter { $0 != 0 }
+        var request = bytes.copy(head.methodRange.lowerBound..<bytes.count)
+        let body = http.body.clamped(to: 0..<bytes.count)
+        if let mark = ByteOrderMark(bytes, in: body), mark != .utf8 {
+            request += TextDecoder.decodeByMark(bytes.copy(body)) ?? []
+        }
         let tokens: [[UInt8]] = TokenRedaction.tokens(in: request, limit: Self.tokenTries)
         let isAboutToken: Bool = reason.hasPrefix("\(Status.invalidToken.slug)")
         // A bulk post and a ping are refused before their content is read.
