@@ -130,8 +130,7 @@ struct OpenAPITests {
         for (name, schema) in routes.flatMap(\.response.types).map(\.schema).flatMap(
             \.components)
         {
-            var json: [UInt8] = []
-            schema.append(to: &json)
+            let json = schema.json.jsonBytes
             #expect(schemas.updateValue(json, forKey: name) ?? json == json, "\(name)")
         }
     }

@@ -19,67 +19,52 @@ package enum OpenAPIDocument {
 
     /// The document, as JSON.
     package static func json(version: String, routes: [Route]) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("openapi", "3.1.0", to: &output)
-        object.name("info", to: &output)
-        var info = JSONObjectWriter(to: &output)
-        info.member("title", "Daybook", to: &output)
-        info.member("version", version, to: &output)
-        info.member("description", description, to: &output)
-        info.close(to: &output)
-        object.name("servers", to: &output)
-        output.append(contentsOf: "[{\"url\":\"/\"}]".utf8)
-        object.name("paths", to: &output)
-        appendPaths(routes, to: &output)
-        object.name("components", to: &output)
-        appendComponents(routes, to: &output)
-        object.close(to: &output)
-        return output
+        let document: JSONObject = [
+            "openapi": "3.1.0",
+            "info": JSONObject(["title": "Daybook", "version": version, "description": description]
+            ),
+            "servers": [JSONObject(["url": "/"])], "paths": paths(routes),
+            "components": components(routes),
+        ]
+        return document.jsonBytes
     }
 
-    private static func appendPaths(_ routes: [Route], to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        var paths: [String] = []
-        for route in routes where !paths.contains(route.path.template) {
-            paths.append(route.path.template)
-        }
-        for path in paths {
-            object.name(path, to: &output)
-            var item = JSONObjectWriter(to: &output)
+    private static func paths(_ routes: [Route]) -> JSONObject {
+        var paths: JSONObject = [:]
+        var seen: Set<String> = []
+        for path in routes.map(\.path.template) where seen.insert(path).inserted {
+            var item: JSONObject = [:]
             for route in routes where route.path.template == path {
                 for method in route.methods {
-                    item.name(method.name.lowercased(), to: &output)
-                    Operation(route: route, method: method).append(to: &output)
+                    item.add(method.name.lowercased(), Operation(route: route, method: method).json)
                 }
             }
-            item.close(to: &output)
+            paths.add(path, item)
         }
-        object.close(to: &output)
+        return paths
     }
 
-    private static func appendComponents(_ routes: [Route], to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.name("schemas", to: &output)
-        var schemas = JSONObjectWriter(to: &output)
+    private static func components(_ routes: [Route]) -> JSONObject {
         let used: [Schema] =
             [Problem.schema] + Envelope.refusalCodes.map(Envelope.schema(refusal:))
             + routes.flatMap { $0.response.types.map(\.schema) }
+        var schemas: JSONObject = [:]
         var names: Set<String> = []
         for (name, schema) in used.flatMap(\.components) where names.insert(name).inserted {
-            schemas.name(name, to: &output)
-            schema.append(to: &output)
+            schemas.add(name, schema.json)
         }
-        schemas.close(to: &output)
-        object.name("parameters", to: &output)
-        output.append(
-            contentsOf: ("{\"Daybook-Log\":{\"name\":\"Daybook-Log\",\"in\":\"header\","
-                + "\"description\":\"\(logDescription)\",\"schema\":{\"type\":\"string\"}}}").utf8)
-        object.name("securitySchemes", to: &output)
-        output.append(
-            contentsOf: ("{\"bearer\":{\"type\":\"http\",\"scheme\":\"bearer\"},"
-                + "\"token\":{\"type\":\"apiKey\",\"in\":\"query\",\"name\":\"token\"}}").utf8)
-        object.close(to: &output)
+        let log: JSONObject = [
+            "name": "Daybook-Log", "in": "header", "description": logDescription,
+            "schema": Schema.text().json,
+        ]
+        let schemes: JSONObject = [
+            "bearer": JSONObject(["type": "http", "scheme": "bearer"]),
+            "token": JSONObject(["type": "apiKey", "in": "query", "name": "token"]),
+        ]
+        return [
+            "schemas": schemas, "parameters": JSONObject(["Daybook-Log": log]),
+            "securitySchemes": schemes,
+        ]
     }
 }
 
@@ -90,27 +75,19 @@ private struct Operation {
 
     private var isCompatible: Bool { route.surface == .compatible }
 
-    func append(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("operationId", identifier, to: &output)
-        object.member("summary", route.summary, to: &output)
-        if let (resource, action) = route.permission {
-            object.member("description", "Needs `\(resource)/\(action)`.", to: &output)
-        }
-        // Only one: generators repeat an operation for each tag, which Go does not compile.
-        object.member("tags", [resource], to: &output)
-        if route.options.contains(.streaming) { object.member("x-streaming", true, to: &output) }
-        if route.isRecorded { object.member("x-recorded", true, to: &output) }
-        if route.options.contains(.destructive) {
-            object.member("x-destructive", true, to: &output)
-        }
-        object.name("security", to: &output)
-        output.append(contentsOf: security.utf8)
-        appendParameters(&object, to: &output)
-        appendBody(&object, to: &output)
-        object.name("responses", to: &output)
-        appendResponses(to: &output)
-        object.close(to: &output)
+    var json: JSONObject {
+        let needs = route.permission.map { "Needs `\($0.resource)/\($0.action)`." }
+        let query = route.query + [NativeParameter.strict]
+        return [
+            "operationId": identifier, "summary": route.summary, "description": needs,
+            // Only one: generators repeat an operation for each tag, which Go does not compile.
+            "tags": [resource],
+            "x-streaming": route.options.contains(.streaming) ? true : nil,
+            "x-recorded": route.isRecorded ? true : nil,
+            "x-destructive": route.options.contains(.destructive) ? true : nil,
+            "security": security, "parameters": query.map(Self.parameter), "requestBody": body,
+            "responses": responses,
+        ]
     }
 
     private var identifier: String {
@@ -125,38 +102,30 @@ private struct Operation {
         return isCompatible ? parts[2] : parts.count > 1 ? parts[1] : parts[0]
     }
 
-    private var security: String {
-        guard route.needsToken, route.access != .pingKey else { return "[]" }
-        return isCompatible ? "[{\"bearer\":[]},{\"token\":[]}]" : "[{\"bearer\":[]}]"
+    private var security: [JSONObject] {
+        guard route.needsToken, route.access != .pingKey else { return [] }
+        let scopes: [String] = []
+        return isCompatible ? [["bearer": scopes], ["token": scopes]] : [["bearer": scopes]]
     }
 
     // MARK: What is sent
 
-    private func appendParameters(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        object.name("parameters", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for parameter in route.query + [NativeParameter.strict] {
-            array.element(to: &output)
-            var entry = JSONObjectWriter(to: &output)
-            entry.member("name", "\(parameter.name)", to: &output)
-            entry.member("in", parameter.place.rawValue, to: &output)
-            entry.member("description", "\(parameter.summary)", to: &output)
-            if parameter.place == .path { entry.member("required", true, to: &output) }
-            entry.name("schema", to: &output)
-            parameter.schema.append(to: &output)
-            entry.close(to: &output)
-        }
-        array.close(to: &output)
+    private static func parameter(_ parameter: NativeParameter) -> JSONObject {
+        [
+            "name": "\(parameter.name)", "in": parameter.place.rawValue,
+            "description": "\(parameter.summary)",
+            "required": parameter.place == .path ? true : nil, "schema": parameter.schema.json,
+        ]
     }
 
-    private func appendBody(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
+    private var body: JSONObject? {
         let content: [(mediaType: String, schema: Schema)]
         switch route.body {
-        case .none: return
+        case .none: return nil
         case .parameters: content = [("application/json", parameters)]
         case .sensitive: content = [("text/plain", .base64(parameters))]
         case .output:
-            guard method == .post else { return }
+            guard method == .post else { return nil }
             content = [("text/plain", .text())]
         case .events:
             // Generated clients take the first schema, and send it as JSON whatever its media type.
@@ -165,12 +134,7 @@ private struct Operation {
                 ("application/x-ndjson", .text()),
             ]
         }
-        object.name("requestBody", to: &output)
-        var body = JSONObjectWriter(to: &output)
-        body.member("required", route.body != .output, to: &output)
-        body.name("content", to: &output)
-        append(content, to: &output)
-        body.close(to: &output)
+        return ["required": route.body != .output, "content": Self.mediaTypes(content)]
     }
 
     /// The parameters of the body. The token may come by header, so that none has to be there.
@@ -183,38 +147,32 @@ private struct Operation {
             }, isOpen: true)
     }
 
-    private func append(
-        _ content: [(mediaType: String, schema: Schema)], to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
+    private static func mediaTypes(_ content: [(mediaType: String, schema: Schema)]) -> JSONObject {
+        var object: JSONObject = [:]
         for (mediaType, schema) in content {
-            object.name(mediaType, to: &output)
-            var media = JSONObjectWriter(to: &output)
-            media.name("schema", to: &output)
-            schema.append(to: &output)
-            media.close(to: &output)
+            object.add(mediaType, JSONObject(["schema": schema.json]))
         }
-        object.close(to: &output)
+        return object
     }
 
     // MARK: What is answered
 
-    private func appendResponses(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        for code in route.codes {
-            object.name("\(code)", to: &output)
-            var response = JSONObjectWriter(to: &output)
-            response.member("description", Self.words(code), to: &output)
-            append(
-                [("Daybook-Log", true)] + headers(code) + handlingHeaders(code), &response,
-                to: &output)
-            if method != .head, code != 204 {
-                response.name("content", to: &output)
-                append(content(code), to: &output)
-            }
-            response.close(to: &output)
+    private var responses: JSONObject {
+        var object: JSONObject = [:]
+        for code in route.codes { object.add("\(code)", response(code)) }
+        return object
+    }
+
+    private func response(_ code: Int) -> JSONObject {
+        var described: JSONObject = [:]
+        for (name, isRequired) in [("Daybook-Log", true)] + headers(code) + handlingHeaders(code) {
+            described.add(name, JSONObject(["required": isRequired, "schema": Schema.text().json]))
         }
-        object.close(to: &output)
+        let hasBody = method != .head && code != 204
+        return [
+            "description": Self.words(code), "headers": described,
+            "content": hasBody ? Self.mediaTypes(content(code)) : nil,
+        ]
     }
 
     private func content(_ code: Int) -> [(mediaType: String, schema: Schema)] {
@@ -266,23 +224,6 @@ private struct Operation {
         case 429, 503: [("Retry-After", true)]
         default: []
         }
-    }
-
-    private func append(
-        _ headers: [(name: String, isRequired: Bool)], _ response: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
-        response.name("headers", to: &output)
-        var object = JSONObjectWriter(to: &output)
-        for (name, isRequired) in headers {
-            object.name(name, to: &output)
-            var header = JSONObjectWriter(to: &output)
-            header.member("required", isRequired, to: &output)
-            header.name("schema", to: &output)
-            Schema.text().append(to: &output)
-            header.close(to: &output)
-        }
-        object.close(to: &output)
     }
 
     private static func words(_ code: Int) -> String {

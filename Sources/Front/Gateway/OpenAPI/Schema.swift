@@ -69,105 +69,56 @@ extension Schema.Member {
 }
 
 extension Schema {
-    /// Appends the schema as JSON.
-    func append(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        append(&object, to: &output)
-        object.close(to: &output)
-    }
-
-    private func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
+    var json: JSONObject {
         switch self {
-        case .any: break
-        case .text(let limit):
-            object.member("type", "string", to: &output)
-            if let limit { object.member("maxLength", UInt64(limit), to: &output) }
+        case .any: [:]
+        case .text(let limit): ["type": "string", "maxLength": limit]
         case .name(let limit):
-            object.member("type", "string", to: &output)
-            object.member("maxLength", UInt64(limit), to: &output)
-            object.member("pattern", "^[^\\x00-\\x1f\\x7f]*$", to: &output)
-        case .time:
-            object.member("type", "string", to: &output)
-            object.member("format", "date-time", to: &output)
-        case .hexadecimal(let digits):
-            object.member("type", "string", to: &output)
-            object.member("pattern", "^[0-9a-f]{\(digits)}$", to: &output)
-        case .words(let words):
-            object.member("type", "string", to: &output)
-            object.member("enum", words, to: &output)
-        case .signedInteger:
-            object.member("type", "integer", to: &output)
-            object.member("format", "int64", to: &output)
-        case .integer(let range):
-            object.member("type", "integer", to: &output)
-            // Without a format, generated clients use 32 bits.
-            if range.upperBound > UInt64(Int32.max) {
-                object.member("format", "int64", to: &output)
-            }
-            object.member("minimum", range.lowerBound, to: &output)
-            if range.upperBound < .max {
-                object.member("maximum", range.upperBound, to: &output)
-            }
-        case .number:
-            object.member("type", "number", to: &output)
-            object.member("format", "double", to: &output)
-        case .flag: object.member("type", "boolean", to: &output)
-        case .constant(let value):
-            // For a boolean `const`, openapi-python-client writes code that does not parse.
-            object.member("type", "boolean", to: &output)
-            object.name("enum", to: &output)
-            output.append(contentsOf: "[\(value)]".utf8)
-        case .binary:
-            object.member("type", "string", to: &output)
-            object.member("format", "binary", to: &output)
-        case .lines:
-            // openapi-generator's Python client reads NDJSON only as bytes, and openapi-python-client
-            // only as a string. This spelling is bytes to the first and a string to the second.
-            object.member("type", "string", to: &output)
-            object.member("contentMediaType", "application/octet-stream", to: &output)
-        case .code(let code): object.member("const", UInt64(code), to: &output)
-        case .null: object.member("type", "null", to: &output)
-        case .named(let name, _):
-            object.member("$ref", "#/components/schemas/\(name)", to: &output)
-        case .array, .object, .either, .base64: appendNested(&object, to: &output)
+            ["type": "string", "maxLength": limit, "pattern": "^[^\\x00-\\x1f\\x7f]*$"]
+        case .time: ["type": "string", "format": "date-time"]
+        case .hexadecimal(let digits): ["type": "string", "pattern": "^[0-9a-f]{\(digits)}$"]
+        case .words(let words): ["type": "string", "enum": words]
+        case .signedInteger: ["type": "integer", "format": "int64"]
+        case .integer(let range): Self.json(ofIntegerIn: range)
+        case .number: ["type": "number", "format": "double"]
+        case .flag: ["type": "boolean"]
+        // For a boolean `const`, openapi-python-client writes code that does not parse.
+        case .constant(let value): ["type": "boolean", "enum": [value]]
+        case .binary: ["type": "string", "format": "binary"]
+        // openapi-generator's Python client reads NDJSON only as bytes, and openapi-python-client
+        // only as a string. This spelling is bytes to the first and a string to the second.
+        case .lines: ["type": "string", "contentMediaType": "application/octet-stream"]
+        case .code(let code): ["const": code]
+        case .null: ["type": "null"]
+        case .named(let name, _): ["$ref": "#/components/schemas/\(name)"]
+        case .array(let element): ["type": "array", "items": element.json]
+        case .either(let schemas): ["anyOf": schemas.map(\.json)]
+        case .base64(let content):
+            [
+                "type": "string", "contentEncoding": "base64",
+                "contentMediaType": "application/json", "contentSchema": content.json,
+            ]
+        case .object(let members, let isOpen): Self.json(ofObjectWith: members, isOpen: isOpen)
         }
     }
 
-    private func appendNested(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        switch self {
-        case .array(let element):
-            object.member("type", "array", to: &output)
-            object.name("items", to: &output)
-            element.append(to: &output)
-        case .either(let schemas):
-            object.name("anyOf", to: &output)
-            var array = JSONArrayWriter(to: &output)
-            for schema in schemas {
-                array.element(to: &output)
-                schema.append(to: &output)
-            }
-            array.close(to: &output)
-        case .base64(let content):
-            object.member("type", "string", to: &output)
-            object.member("contentEncoding", "base64", to: &output)
-            object.member("contentMediaType", "application/json", to: &output)
-            object.name("contentSchema", to: &output)
-            content.append(to: &output)
-        case .object(let members, let isOpen):
-            object.member("type", "object", to: &output)
-            if !members.isEmpty {
-                object.name("properties", to: &output)
-                var properties = JSONObjectWriter(to: &output)
-                for member in members {
-                    properties.name(member.name, to: &output)
-                    member.schema.append(to: &output)
-                }
-                properties.close(to: &output)
-            }
-            let required = members.filter(\.isRequired).map(\.name)
-            if !required.isEmpty { object.member("required", required, to: &output) }
-            if !isOpen { object.member("additionalProperties", false, to: &output) }
-        default: preconditionFailure("\(self) holds no other schema")
-        }
+    private static func json(ofIntegerIn range: ClosedRange<UInt64>) -> JSONObject {
+        // Without a format, generated clients use 32 bits.
+        let isWide = range.upperBound > UInt64(Int32.max)
+        return [
+            "type": "integer", "format": isWide ? "int64" : nil, "minimum": range.lowerBound,
+            "maximum": range.upperBound < UInt64.max ? range.upperBound : nil,
+        ]
+    }
+
+    private static func json(ofObjectWith members: [Member], isOpen: Bool) -> JSONObject {
+        var properties: JSONObject = [:]
+        for member in members { properties.add(member.name, member.schema.json) }
+        let required = members.filter(\.isRequired).map(\.name)
+        return [
+            "type": "object", "properties": members.isEmpty ? nil : properties,
+            "required": required.isEmpty ? nil : required,
+            "additionalProperties": isOpen ? nil : false,
+        ]
     }
 }

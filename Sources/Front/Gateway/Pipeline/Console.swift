@@ -40,15 +40,10 @@ package struct Console: Sendable {
                 answers["\(Self.path)\(build)/\(name)"] = Self.answer(type, bytes, isKept: true)
             }
         }
-        var json: [UInt8] = []
-        var object = JSONObjectWriter(to: &json)
-        for (name, value) in settings {
-            object.name(name, to: &json)
-            JSONWriter.append(value, to: &json)
-        }
-        object.close(to: &json)
+        var json: JSONObject = [:]
+        for (name, value) in settings { json.add(name, value) }
         answers["\(Self.path)settings.json"] = Self.answer(
-            "application/json; charset=utf-8", json, isKept: false)
+            "application/json; charset=utf-8", json.jsonBytes, isKept: false)
         answers["/console"] = Response(
             status: 308, contentType: nil, body: [], headers: [("Location", Self.location)])
     }

@@ -1,7 +1,7 @@
 import Bytes
 import JSON
 package import PeerWire
-package import Records
+import Records
 
 /// The answers of the compatible surface: one JSON object, its members always in this order.
 package enum Envelope {
@@ -21,6 +21,21 @@ package enum Envelope {
         end(redirect, requestID, to: &output)
     }
 
+    /// A whole response with the envelope of `appendSuccess`.
+    static func response(
+        _ data: JSONObject, status: Status = .actionSuccessful, message: String = "Done.",
+        views: Views = Views(), redirect: String? = nil, requestID: String,
+        isCompressible: Bool = false
+    ) -> Response {
+        var body: [UInt8] = []
+        appendSuccess(
+            status, message: message, views: views, redirect: redirect, requestID: requestID,
+            to: &body, data: data.appendJSON)
+        return Response(
+            status: status.code, contentType: contentType, body: body,
+            isCompressible: isCompressible)
+    }
+
     /// Appends the envelope of a refusal.
     package static func appendRefusal(
         _ refusal: Refusal, requestID: String?, to output: inout [UInt8]
@@ -37,11 +52,11 @@ package enum Envelope {
         }
         if !refusal.faults.isEmpty {
             JSONWriter.appendRaw(",\"errors\":", to: &output)
-            appendFaults(refusal.faults, to: &output)
+            refusal.faults.map(\.json).appendJSON(to: &output)
         }
         if let account = refusal.account {
             JSONWriter.appendRaw(",\"account\":", to: &output)
-            account.append(to: &output)
+            account.json.appendJSON(to: &output)
         }
         if let session = refusal.session {
             JSONWriter.appendRaw(",\"session\":", to: &output)
@@ -86,25 +101,6 @@ package enum Envelope {
         JSONWriter.appendRaw("}", to: &output)
     }
 
-    static func appendFaults(_ faults: [ParameterFault], to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for fault in faults {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            object.member("attr", fault.parameter, to: &output)
-            object.member("message", fault.kind.rawValue, to: &output)
-            object.member("detail", fault.detail, to: &output)
-            if let position = fault.position {
-                object.member("position", Int64(position), to: &output)
-            }
-            if let suggestion = fault.suggestion {
-                object.member("suggestion", suggestion, to: &output)
-            }
-            object.close(to: &output)
-        }
-        array.close(to: &output)
-    }
-
     private static func begin(_ status: Status, _ message: String, to output: inout [UInt8]) {
         JSONWriter.appendRaw("{\"code\":", to: &output)
         JSONWriter.append(UInt64(status.code), to: &output)
@@ -133,22 +129,15 @@ package enum Envelope {
 package enum Problem {
     package static let contentType: StaticString = "application/problem+json"
 
-    package static func append(
-        status: Int, slug: String, title: String, detail: String, faults: [ParameterFault] = [],
-        reason: RefusalReason? = nil, requestID: String, to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("type", "urn:daybook:problem:\(slug)", to: &output)
-        object.member("title", title, to: &output)
-        object.member("status", Int64(status), to: &output)
-        object.member("detail", detail, to: &output)
-        if let reason { object.member("reason", reason.rawValue, to: &output) }
-        if !faults.isEmpty {
-            object.name("errors", to: &output)
-            Envelope.appendFaults(faults, to: &output)
-        }
-        object.member("request_id", requestID, to: &output)
-        object.close(to: &output)
+    static func json(
+        status: Int, slug: String, detail: String, faults: [ParameterFault] = [],
+        reason: RefusalReason? = nil, requestID: String
+    ) -> JSONObject {
+        [
+            "type": "urn:daybook:problem:\(slug)", "title": slug, "status": status,
+            "detail": detail, "reason": reason?.rawValue,
+            "errors": faults.isEmpty ? nil : faults.map(\.json), "request_id": requestID,
+        ]
     }
 }
 
@@ -203,4 +192,11 @@ extension ParameterFault {
             .required("detail", .text()), .optional("position", .integer()),
             .optional("suggestion", .text()),
         ]))
+
+    fileprivate var json: JSONObject {
+        [
+            "attr": parameter, "message": kind.rawValue, "detail": detail, "position": position,
+            "suggestion": suggestion,
+        ]
+    }
 }

@@ -56,11 +56,8 @@ package struct Response: Sendable {
     static func problem(
         _ status: Int, _ slug: String, _ detail: String, _ requestID: String
     ) -> Response {
-        var body: [UInt8] = []
-        Problem.append(
-            status: status, slug: slug, title: slug, detail: detail, requestID: requestID,
-            to: &body)
-        return Response(status: status, contentType: Problem.contentType, body: body)
+        let problem = Problem.json(status: status, slug: slug, detail: detail, requestID: requestID)
+        return Response(status: status, contentType: Problem.contentType, body: problem.jsonBytes)
     }
 
     static func notFound(_ requestID: String) -> Response {
@@ -80,21 +77,20 @@ extension Refusal {
         // RFC 9110 sections 15.5.2 and 12.5.3.
         if status.code == 401 { headers.append(("WWW-Authenticate", "Bearer realm=\"daybook\"")) }
         if isAboutCoding { headers.append(("Accept-Encoding", "gzip")) }
-        var body: [UInt8] = []
         switch surface {
         case .compatible:
+            var body: [UInt8] = []
             Envelope.appendRefusal(self, requestID: requestID, to: &body)
             return Response(
                 status: status.code, contentType: Envelope.contentType, body: body, headers: headers
             )
         case .native:
-            let slug: String = "\(status.slug)"
-            Problem.append(
-                status: status.code, slug: slug, title: slug, detail: message, faults: faults,
-                reason: reason,
-                requestID: requestID, to: &body)
+            let problem = Problem.json(
+                status: status.code, slug: "\(status.slug)", detail: message, faults: faults,
+                reason: reason, requestID: requestID)
             return Response(
-                status: status.code, contentType: Problem.contentType, body: body, headers: headers)
+                status: status.code, contentType: Problem.contentType, body: problem.jsonBytes,
+                headers: headers)
         }
     }
 }

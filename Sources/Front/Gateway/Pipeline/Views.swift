@@ -86,21 +86,20 @@ package struct Views: Sendable, Equatable {
         if requested.session != .none, let session = credential.session {
             hasToken = true
             JSONWriter.appendRaw(",\"session\":", to: &bytes)
-            bytes += SessionJSON.object(
-                session, text: credential.text, application: credential.application,
-                isFull: requested.session == .full, state)
+            bytes +=
+                SessionJSON.json(
+                    session, text: credential.text, application: credential.application,
+                    isFull: requested.session == .full, state
+                ).jsonBytes
         }
         guard requested.application != .none,
             let row = state.directory?.application(credential.application)
         else { return }
         JSONWriter.appendRaw(",\"application\":", to: &bytes)
-        var object = JSONObjectWriter(to: &bytes)
-        object.member("id", UInt64(row.number), to: &bytes)
-        object.member("slug", row.slug, to: &bytes)
-        object.member("name", row.name, to: &bytes)
-        if requested.application == .full {
-            object.member("permissions", credential.authority.permissions, to: &bytes)
-        }
-        object.close(to: &bytes)
+        let application: JSONObject = [
+            "id": row.number, "slug": row.slug, "name": row.name,
+            "permissions": requested.application == .full ? credential.authority.permissions : nil,
+        ]
+        bytes += application.jsonBytes
     }
 }

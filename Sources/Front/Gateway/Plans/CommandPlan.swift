@@ -36,8 +36,8 @@ package struct CommandPlan: Sendable {
     package var owesMail = false
     /// Whether the command's mail could not be sent yet.
     package var isMailLate = false
-    /// The response's `access_changes`, as JSON.
-    var accessChanges: [UInt8]?
+    /// The response's `access_changes`.
+    var accessChanges: JSONObject?
 
     /// A copy of this plan that also sets the user's password hash.
     func with(_ hash: PasswordHash) -> CommandPlan {
@@ -65,7 +65,7 @@ extension Request {
     /// commit in place of the default response.
     mutating func command(
         _ change: DirectoryCommand.Change, auditedAs action: String, subject: String,
-        details: [UInt8] = AuditRecord.noDetails, _ bytes: Span<UInt8>,
+        details: any JSONValue = JSONObject([:]), _ bytes: Span<UInt8>,
         reveal: CommandPlan.Reveal = .nothing, views: Views = Views(), then next: RequestPlan? = nil
     ) -> CommandPlan {
         CommandPlan(

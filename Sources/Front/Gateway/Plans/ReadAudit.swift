@@ -29,7 +29,8 @@ package struct ReadAudit {
         CommandPlan(
             command: DirectoryCommand(
                 request: id, author: credential.id, change: .look(at: uniqueID)),
-            record: AuditRecord.encode(action, subject, details, by: credential), surface: surface,
+            record: AuditRecord.encode(action, subject, RawJSON(details), by: credential),
+            surface: surface,
             then: plan)
     }
 
@@ -52,7 +53,7 @@ package struct ReadAudit {
         let asked =
             request.route.surface == .native && request.route.body != .parameters
             ? request.query.json(without: ["unique_id"])
-            : Self.parameters(request.parameters.set, of: request.route, bytes)
+            : Self.parameters(request.parameters.set, of: request.route, bytes).jsonBytes
         return .command(
             Self.command(
                 "\(permission.resource)/\(permission.action)", uniqueID: read.uniqueID,
@@ -67,42 +68,35 @@ package struct ReadAudit {
 
     /// The parameters of a search or read, as a JSON object without its token and unique_id.
     private static func parameters(_ set: ParameterSet, of route: Route, _ bytes: Span<UInt8>)
-        -> [UInt8]
+        -> JSONObject
     {
-        var json: [UInt8] = []
-        var object = JSONObjectWriter(to: &json)
+        var object: JSONObject = [:]
         for name in route.parameters.map(\.name) where ![.token, .uniqueID].contains(name) {
             switch set[name] {
             case .absent: continue
             case .text(let range):
                 let isUniqueID = set.text[range].starts(with: "unique_id:".utf8)
                 guard name != .filters || !isUniqueID else { continue }
-                object.name(name.text, to: &json)
-                JSONWriter.append(set.text.span, in: range, to: &json)
+                object.add(name.text, String(decoding: set.text[range], as: UTF8.self))
             case .value(let node) where name == .filters:
-                object.name(name.text, to: &json)
-                appendFilters(set, node, bytes, to: &json)
+                object.add(name.text, filters(set, node, bytes))
             case .value(let node):
-                object.name(name.text, to: &json)
-                json.append(bytes.extracting(set.document[node].range))
+                object.add(name.text, RawJSON(bytes.copy(set.document[node].range)))
             }
         }
-        object.close(to: &json)
-        return json
+        return object
     }
 
-    private static func appendFilters(
-        _ set: ParameterSet, _ node: Int, _ bytes: Span<UInt8>, to json: inout [UInt8]
-    ) {
-        var array = JSONArrayWriter(to: &json)
+    private static func filters(_ set: ParameterSet, _ node: Int, _ bytes: Span<UInt8>) -> [String]
+    {
+        var filters: [String] = []
         var element = set.document.firstChild(of: node)
         while let current = element {
             if let text = set.document.string(current, from: bytes), !text.hasPrefix("unique_id:") {
-                array.element(to: &json)
-                JSONWriter.append(text, to: &json)
+                filters.append(text)
             }
             element = set.document.next(after: current, in: node)
         }
-        array.close(to: &json)
+        return filters
     }
 }

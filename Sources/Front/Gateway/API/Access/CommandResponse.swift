@@ -17,53 +17,49 @@ package enum CommandResponse {
             }
             guard reply.fits(command.command.change) else { throw Refusal(.applicationCrash) }
             let status: Status = command.isMailLate ? .mandrillEmailFailed : .actionSuccessful
-            var body: [UInt8] = []
-            Envelope.appendSuccess(
-                status, message: status.message, views: command.views, requestID: requestID,
-                to: &body
-            ) { output in
-                appendData(reply, command, state, to: &output)
-                MadeTokens.addMember(for: command, state, to: &output)
-                AccessReportJSON.addMember(command.accessChanges, to: &output)
-            }
-            return Response(status: status.code, contentType: Envelope.contentType, body: body)
+            var data = changedObject(reply, command, state)
+            data += [
+                "active_tokens": MadeTokens.active(after: command, state),
+                "access_changes": command.accessChanges,
+            ]
+            return Envelope.response(
+                data, status: status, message: status.message, views: command.views,
+                requestID: requestID)
         } catch {
             return state.refuse(error, on: .compatible, requestID: requestID)
         }
     }
 
-    /// Appends the object that the command changed, or the bare reply if it has been deleted since.
-    private static func appendData(
-        _ reply: CommandAnswer, _ command: CommandPlan, _ state: GatewayState,
-        to output: inout [UInt8]
-    ) {
+    /// The object that the command changed, or the bare reply if it has been deleted since.
+    private static func changedObject(
+        _ reply: CommandAnswer, _ command: CommandPlan, _ state: GatewayState
+    ) -> JSONObject {
         let reveal = command.reveal
         var secret: String?
         if case .token(let text) = reveal { secret = text }
         if case .user(let id) = reply, let user = state.directory?.user(id),
             shows(user, after: command.command, state)
         {
-            UserJSON.append(user, state, to: &output)
+            return UserJSON.json(user, state)
         } else if case .role(let name, let access) = reveal, let role = state.directory?.role(name)
         {
-            RoleJSON.append(role, access, to: &output)
+            return RoleJSON.json(role, access)
         } else if case .application(let slug, let access) = reveal,
             let application = state.directory?.application(slug)
         {
-            ApplicationJSON.append(application, access, to: &output)
+            return ApplicationJSON.json(application, access)
         } else if case .notification(let id) = reveal,
             let notification = ShownNotifications.find(id, state)
         {
-            NotificationJSON.append(notification, to: &output)
+            return NotificationJSON.json(notification)
         } else if case .rules = reveal, let rules = state.directory?.mail.rules {
-            MailJSON.append(rules, to: &output)
+            return MailJSON.json(rules)
         } else if case .created(let id) = reply, case .createToken(let row) = command.command.change
         {
-            TokenJSON.appendCreated(
-                id, kind: row.kind, text: secret, expiresAt: state.directory?.token(id)?.expiresAt,
-                to: &output)
+            return TokenJSON.created(
+                id, kind: row.kind, text: secret, expiresAt: state.directory?.token(id)?.expiresAt)
         } else {
-            RetentionJSON.json(reply, secret: secret).appendJSON(to: &output)
+            return RetentionJSON.json(reply, secret: secret)
         }
     }
 

@@ -31,8 +31,8 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
     let attributes: [Attribute]
     /// The rows that this reader may see.
     let rows: @Sendable (Authority, GatewayState) -> [Row]
-    /// Writes a row as an object without secrets.
-    let append: @Sendable (Row, GatewayState, inout [UInt8]) -> Void
+    /// A row as an object without secrets.
+    let json: @Sendable (Row, GatewayState) -> JSONObject
     /// Finds a page of a large table, in the order of ids, without visiting other rows. The string
     /// is the id after which it begins.
     var pageByID: (@Sendable (Authority, GatewayState, IndexRequest, String?) -> Page)?
@@ -40,7 +40,7 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
     private static var cursorPrefix: String { "d/" }
     private var names: [String] { attributes.map(\.name) }
 
-    /// The route `RESOURCE/index`. `row` describes what `append` writes.
+    /// The route `RESOURCE/index`. `row` describes what `json` returns.
     func route(
         _ resource: String, summary: String, options: Route.Options = [], row: Schema
     ) -> Route {
@@ -84,9 +84,8 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
             if let after { first = try offset(after: after, in: found, of: visible, query) }
             page = self.page(of: found, from: first, query)
         }
-        return DirectoryPlan.found(request, state, isCompressible: true) {
-            appendPage(page, query, state, to: &$0)
-        }
+        return DirectoryPlan.found(
+            data(of: page, query, state), request, state, isCompressible: true)
     }
 
     private func parseFilters(_ texts: [String], _ parameters: inout ParameterReader) -> [Filter] {
@@ -163,30 +162,17 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
             count: query.wantsCount ? found.count : nil)
     }
 
-    private func appendPage(
-        _ page: Page, _ query: IndexRequest, _ state: GatewayState, to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.name("results", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for row in page.rows {
-            array.element(to: &output)
-            if query.view == .full {
-                append(row, state, &output)
-            } else {
-                var summary = JSONObjectWriter(to: &output)
-                summary.name(attributes[0].name, to: &output)
-                JSONWriter.append(attributes[0].value(row), to: &output)
-                summary.close(to: &output)
-            }
+    private func data(of page: Page, _ query: IndexRequest, _ state: GatewayState) -> JSONObject {
+        let id = attributes[0]
+        let results = page.rows.map { row -> JSONObject in
+            query.view == .full ? json(row, state) : [id.name: id.value(row)]
         }
-        array.close(to: &output)
-        if let count = page.count { object.member("count", UInt64(count), to: &output) }
+        var object: JSONObject = ["results": results, "count": page.count]
         if page.hasMore, let last = page.rows.last {
-            let cursor: [UInt8] = Array((Self.cursorPrefix + attributes[0].value(last)).utf8)
-            object.member("next", Base64.encode(cursor, alphabet: .urlSafe), to: &output)
+            let cursor: [UInt8] = Array((Self.cursorPrefix + id.value(last)).utf8)
+            object.add("next", Base64.encode(cursor, alphabet: .urlSafe))
         }
-        object.close(to: &output)
+        return object
     }
 }
 
@@ -195,10 +181,10 @@ extension DirectoryIndex where Row: IndexedRow {
     init(
         attributes: [Attribute],
         visible: @escaping @Sendable (Authority, GatewayState) -> RowSelection<Row>,
-        append: @escaping @Sendable (Row, GatewayState, inout [UInt8]) -> Void
+        json: @escaping @Sendable (Row, GatewayState) -> JSONObject
     ) {
         self.init(
-            attributes: attributes, rows: { visible($0, $1).rows }, append: append,
+            attributes: attributes, rows: { visible($0, $1).rows }, json: json,
             pageByID: { reader, state, query, after in
                 Self.pageInOrder(of: visible(reader, state), after: after, query)
             })

@@ -1,22 +1,18 @@
+import JSON
 import Ledger
 import Records
 
 /// The two ways in which a compatible route of the directory ends: with an object, or with a command.
 enum DirectoryPlan {
-    /// Responds with the object that `append` writes. `isCompressible`: it holds no secret.
+    /// Responds with `data`. `isCompressible`: it holds no secret.
     static func found(
-        _ request: Request, _ state: GatewayState, isCompressible: Bool = false,
-        message: String = "Found.",
-        append: (inout [UInt8]) -> Void
+        _ data: JSONObject, _ request: Request, _ state: GatewayState,
+        isCompressible: Bool = false, message: String = "Found."
     ) -> RequestPlan {
         let views: Views = request.views(state)
-        var body: [UInt8] = []
-        Envelope.appendSuccess(message: message, views: views, requestID: request.id, to: &body) {
-            append(&$0)
-        }
         return .respond(
-            Response(
-                status: 200, contentType: Envelope.contentType, body: body,
+            Envelope.response(
+                data, message: message, views: views, requestID: request.id,
                 isCompressible: isCompressible && !views.hasToken))
     }
 
@@ -30,20 +26,19 @@ enum DirectoryPlan {
             let report = AccessReport(of: change, request, state)
         else { return next(command) }
         if stopsAtLockout, report.locksOut {
-            return found(request, state, message: "Nothing was changed.") {
-                $0 += AccessReportJSON.outcome(isChanged: false, report)
-            }
+            let outcome = AccessReportJSON.outcome(isChanged: false, report)
+            return found(outcome, request, state, message: "Nothing was changed.")
         }
         var command = command
         let listsTokens = if case .tokens = command.reveal { true } else { false }
-        command.accessChanges = AccessReportJSON.encode(report, withTokens: !listsTokens)
+        command.accessChanges = AccessReportJSON.json(report, withTokens: !listsTokens)
         return next(command)
     }
 
     /// A command that is audited under the route's name, with the views that the request asked for.
     static func command(
         _ change: DirectoryCommand.Change, subject: String,
-        details: [UInt8] = AuditRecord.noDetails, reveal: CommandPlan.Reveal = .nothing,
+        details: JSONObject = [:], reveal: CommandPlan.Reveal = .nothing,
         setsAccess: Bool = false, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) -> CommandPlan {

@@ -25,33 +25,19 @@ package struct WidenedAccess: Sendable {
     var gains: [AccessGain] = []
     var inherits: [Inheritance] = []
 
-    /// Adds the members that are not empty.
-    func append(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        if !gains.isEmpty {
-            object.name("gains", to: &output)
-            var array = JSONArrayWriter(to: &output)
-            for gain in gains {
-                array.element(to: &output)
-                var row = JSONObjectWriter(to: &output)
-                row.member("role", gain.role.slug, to: &output)
-                row.member("users", UInt64(gain.users), to: &output)
-                row.member("permissions", gain.role.permissions, to: &output)
-                row.member("reach", gain.role.reach.slug, to: &output)
-                row.close(to: &output)
-            }
-            array.close(to: &output)
+    /// `object`, followed by the members that are not empty.
+    func added(to object: JSONObject) -> JSONObject {
+        let rows = gains.map { gain -> JSONObject in
+            [
+                "role": gain.role.slug, "users": gain.users, "permissions": gain.role.permissions,
+                "reach": gain.role.reach.slug,
+            ]
         }
-        if !inherits.isEmpty { object.member("inherits", inherits.map(\.rawValue), to: &output) }
-    }
-
-    /// The JSON object `details` with the same members.
-    func added(to details: [UInt8]) -> [UInt8] {
-        var own: [UInt8] = []
-        var object = JSONObjectWriter(to: &own)
-        append(in: &object, to: &own)
-        object.close(to: &own)
-        if own == AuditRecord.noDetails { return details }
-        if details == AuditRecord.noDetails { return own }
-        return Array(details.dropLast()) + [UInt8(ascii: ",")] + own.dropFirst()
+        var object = object
+        object += [
+            "gains": rows.isEmpty ? nil : rows,
+            "inherits": inherits.isEmpty ? nil : inherits.map(\.rawValue),
+        ]
+        return object
     }
 }

@@ -1,5 +1,6 @@
 import Bytes
 import Delivery
+import JSON
 import Ledger
 import Records
 
@@ -19,7 +20,7 @@ enum AlertRoutes {
             .init("read") { "\($0.readAt != nil)" },
         ],
         rows: { reader, state in ShownNotifications.all(for: reader, to: "index", state) },
-        append: { notification, _, output in NotificationJSON.append(notification, to: &output) }
+        json: { notification, _ in NotificationJSON.json(notification) }
     ).route("notifications", summary: "List notifications", row: NotificationJSON.schema)
 
     static let readNotification: Route = .init(
@@ -40,9 +41,7 @@ enum AlertRoutes {
             preconditionFailure("a missing or unknown id passed validation")
         }
         guard notification.readAt == nil else {
-            return DirectoryPlan.found(request, state) {
-                NotificationJSON.append(notification, to: &$0)
-            }
+            return DirectoryPlan.found(NotificationJSON.json(notification), request, state)
         }
         return .command(
             DirectoryPlan.command(
@@ -57,7 +56,7 @@ enum AlertRoutes {
         request.parameters.readViews()
         try request.parameters.validate()
         let rules: MailRules = state.directory?.mail.rules ?? MailRules.none
-        return DirectoryPlan.found(request, state) { MailJSON.append(rules, to: &$0) }
+        return DirectoryPlan.found(MailJSON.json(rules), request, state)
     }
 
     static let updateRules: Route = .init(
@@ -67,9 +66,9 @@ enum AlertRoutes {
         let rules: MailRules = parseRules(&request.parameters, state)
         request.parameters.readViews()
         try request.parameters.validate()
-        let details: [UInt8] = AuditRecord.details([
+        let details: JSONObject = [
             "alerts": "\(rules.alerts.count)", "welcome": rules.welcomes ? "on" : "off",
-        ])
+        ]
         return .command(
             DirectoryPlan.command(
                 .directory(.mail(.rules(rules.source))), subject: "rules", details: details,

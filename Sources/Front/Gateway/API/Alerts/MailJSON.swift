@@ -14,22 +14,14 @@ enum MailJSON {
         .required("alert", .text()), .required("recipients", .array(.text())),
     ])
 
-    static func append(_ rules: MailRules, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("rules", rules.source, to: &output)
-        object.member("from", rules.sender, to: &output)
-        object.member("welcome", rules.welcomes, to: &output)
-        object.name("alerts", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for alert in rules.alerts {
-            array.element(to: &output)
-            var row = JSONObjectWriter(to: &output)
-            row.member("alert", alert.text, to: &output)
-            row.member("recipients", alert.recipients, to: &output)
-            row.close(to: &output)
+    static func json(_ rules: MailRules) -> JSONObject {
+        let alerts = rules.alerts.map {
+            JSONObject(["alert": $0.text, "recipients": $0.recipients])
         }
-        array.close(to: &output)
-        object.close(to: &output)
+        return [
+            "rules": rules.source, "from": rules.sender, "welcome": rules.welcomes,
+            "alerts": alerts,
+        ]
     }
 
     /// Mail of the whole cluster, for `/v1/cluster`. `due`: the oldest that no mute holds.

@@ -13,36 +13,23 @@ enum NotificationJSON {
         .required("created_at", .time), .required("updated_at", .time), .optional("read_at", .time),
     ])
 
-    static func append(_ notification: Notification, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("id", "\(notification.id)", to: &output)
-        object.member("state", notification.state.slug, to: &output)
-        object.member("message", notification.message, to: &output)
-        if notification.mail > 0 { object.member("mail", notification.mail, to: &output) }
-        object.member("recipient", notification.recipient, to: &output)
-        if let user = notification.user {
-            object.member("user_id", user.description, to: &output)
-        }
-        if !notification.rule.isEmpty {
-            object.member(notification.subjectMember, notification.rule, to: &output)
-        }
-        if let sequence = notification.sequence {
-            object.member("sequence", sequence.value, to: &output)
-        }
-        object.member("attempts", UInt64(notification.attempts), to: &output)
-        object.member("reason", notification.shownReason, to: &output)
-        object.member("created_at", RFC3339.text(notification.createdAt), to: &output)
-        object.member("updated_at", RFC3339.text(notification.updatedAt), to: &output)
-        if let readAt = notification.readAt {
-            object.member("read_at", RFC3339.text(readAt), to: &output)
-        }
-        object.close(to: &output)
+    static func json(_ notification: Notification) -> JSONObject {
+        [
+            "id": "\(notification.id)", "state": notification.state.slug,
+            "message": notification.message,
+            "mail": notification.mail > 0 ? notification.mail : nil,
+            "recipient": notification.recipient, "user_id": notification.user?.description,
+            notification.subjectMember: notification.rule.isEmpty ? nil : notification.rule,
+            "sequence": notification.sequence?.value, "attempts": UInt64(notification.attempts),
+            "reason": notification.shownReason, "created_at": notification.createdAt,
+            "updated_at": notification.updatedAt, "read_at": notification.readAt,
+        ]
     }
 }
 
 extension Notification {
     /// The name of the JSON member that holds `rule`.
-    var subjectMember: StaticString {
+    var subjectMember: String {
         switch state {
         case .sinkFailing, .sinkPaused, .sinkRefused, .sinkCompacted: "sink"
         case .subscriptionCompacted: "subscription"

@@ -1,5 +1,4 @@
 import Diagnosis
-import JSON
 import Ledger
 import Records
 
@@ -52,13 +51,5 @@ enum AccessStatus {
 
     static func name(_ token: TokenRow) -> String {
         token.name.isEmpty ? "\(token.id)" : "\(token.id) (\(token.name))"
-    }
-
-    static func append(
-        _ name: StaticString, count: Int, _ names: [String], _ object: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
-        object.name(name, to: &output)
-        NameList(count: count, first: names).appendJSON(to: &output)
     }
 }

@@ -25,8 +25,9 @@ enum BackupRoutes {
             request.command(
                 .directory(.backup(.report(uncounted ?? report))),
                 auditedAs: report.failure == nil ? "backups/finish" : "backups/fail", subject: "",
-                details: json(report.destination, report.result), bytes,
-                then: .respond(.json(json(report.destination, warning: uncounted?.failure)))))
+                details: details(of: report), bytes,
+                then: .respond(
+                    .json(["destination": report.destination, "warning": uncounted?.failure]))))
     }
 
     static let retire: Route = .init(
@@ -43,8 +44,8 @@ enum BackupRoutes {
         return .command(
             request.command(
                 .directory(.backup(.retire(destination: destination))), auditedAs: "backups/retire",
-                subject: "", details: json(destination), bytes,
-                then: .respond(.json(json(destination)))))
+                subject: "", details: JSONObject(["destination": destination]), bytes,
+                then: .respond(.json(["destination": destination]))))
     }
 
     private static let text: RouteParameter.Kind = .text(BackupReport.textBytes, isName: true)
@@ -116,22 +117,14 @@ enum BackupRoutes {
         return success
     }
 
-    private static func json(
-        _ destination: String, _ result: BackupReport.Result? = nil, warning: String? = nil
-    ) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("destination", destination, to: &body)
-        if let warning { object.member("warning", warning, to: &body) }
-        switch result {
+    private static func details(of report: BackupReport) -> JSONObject {
+        switch report.result {
         case .succeeded(let success):
-            object.member("last_sequence", success.lastSequence, to: &body)
-            object.member("verified", success.isVerified, to: &body)
-            object.member("uploaded", success.isUploaded, to: &body)
-        case .failed(let reason): object.member("reason", reason, to: &body)
-        case nil: break
+            [
+                "destination": report.destination, "last_sequence": success.lastSequence,
+                "verified": success.isVerified, "uploaded": success.isUploaded,
+            ]
+        case .failed(let reason): ["destination": report.destination, "reason": reason]
         }
-        object.close(to: &body)
-        return body
     }
 }

@@ -24,31 +24,22 @@ package enum ClusterResponse {
     ) -> Response {
         switch outcome {
         case .leads(let node, let term):
-            return object { object, body in
-                object.member("leader", Int64(node.value), to: &body)
-                object.member("term", Int64(clamping: term.value), to: &body)
-                object.member("already", wasSo, to: &body)
-            }
+            return json([
+                "leader": node.value, "term": Int64(clamping: term.value), "already": wasSo,
+            ])
         case .sealed(let seal, let next):
-            return object { object, body in
-                object.member("sealed_through", seal.value, to: &body)
-                object.member("next_sequence", next.value, to: &body)
-                if let rows = state.directory?.targets.rows, !rows.isEmpty {
-                    object.member("stored_targets", UInt64(rows.count), to: &body)
-                }
-                if state.directory?.mailServer?.login != nil {
-                    object.member("has_mail_password", true, to: &body)
-                }
-                if state.directory?.provider != nil {
-                    object.member("has_client_secret", true, to: &body)
-                }
-            }
+            let targets = state.directory?.targets.rows.count ?? 0
+            return json([
+                "sealed_through": seal.value, "next_sequence": next.value,
+                "stored_targets": targets > 0 ? targets : nil,
+                "has_mail_password": state.directory?.mailServer?.login != nil ? true : nil,
+                "has_client_secret": state.directory?.provider != nil ? true : nil,
+            ])
         case .rules(let rules, let wereSo):
-            return object { object, body in
-                object.member("rules", UInt64(rules.version.rawValue), to: &body)
-                object.member("since", rules.since.value, to: &body)
-                object.member("already", wereSo && wasSo, to: &body)
-            }
+            return json([
+                "rules": UInt64(rules.version.rawValue), "since": rules.since.value,
+                "already": wereSo && wasSo,
+            ])
         case .estimate(let estimate): return RetentionJSON.response(estimate, state)
         case .holds(let page): return RetentionJSON.response(page)
         case .caseHolds(let rows): return CaseHoldJSON.response(rows)
@@ -93,18 +84,10 @@ package enum ClusterResponse {
         }
     }
 
-    private static func object(_ write: (inout JSONObjectWriter, inout [UInt8]) -> Void) -> Response
-    {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        write(&object, &body)
-        object.close(to: &body)
-        return json(body)
-    }
-
     /// Unlike `Response.json`, it is never compressed.
-    private static func json(_ body: [UInt8]) -> Response {
-        Response(status: 200, contentType: "application/json; charset=utf-8", body: body)
+    private static func json(_ object: JSONObject) -> Response {
+        Response(
+            status: 200, contentType: "application/json; charset=utf-8", body: object.jsonBytes)
     }
 
     private static func slug(of reason: ClusterReply.Reason) -> String {

@@ -1,4 +1,5 @@
 import Delivery
+import JSON
 import Ledger
 import Records
 
@@ -11,13 +12,13 @@ enum ClusterSettingRequest {
     /// Returns the change, and the details of its record.
     static func read(
         _ reader: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState
-    ) throws(Refusal) -> (change: DirectoryChange, details: [UInt8]) {
+    ) throws(Refusal) -> (change: DirectoryChange, details: JSONObject) {
         let words = reader.texts(.notify, bytes, limit: MonitorLimits.targets)
         if let isOn = reader.flag(.watchBackups) {
             if words == nil, reader.set[.recordReads] == .absent {
                 try BackupRoutes.requireRules(state)
                 try reader.validateInDeclaredOrder()
-                return (.backup(.watch(isOn)), Array("{}".utf8))
+                return (.backup(.watch(isOn)), [:])
             }
             if isOn != state.directory?.backups.isWatched {
                 reader.fault(.watchBackups, .notAllowed, "not together with another setting")
@@ -33,7 +34,7 @@ enum ClusterSettingRequest {
             }
             let isOn = reader.flag(.recordReads) ?? false
             try reader.validateInDeclaredOrder()
-            return (.recordReads(isOn), Array("{\"record_reads\":\(isOn)}".utf8))
+            return (.recordReads(isOn), ["record_reads": isOn])
         }
         guard state.logRules >= .v6 else {
             throw Refusal(
@@ -42,7 +43,7 @@ enum ClusterSettingRequest {
         let chosen: [String]? =
             words == ["default"] ? nil : words == ["none"] ? [] : recipients(words, &reader, state)
         try reader.validateInDeclaredOrder()
-        return (.notify(chosen), Array("{}".utf8))
+        return (.notify(chosen), [:])
     }
 
     /// A stored target needs no kind. An unknown one is refused, because nobody would hear of the mistake.

@@ -11,15 +11,14 @@ package enum ClusterSettingsJSON {
 
     /// The settings as the directory has them now.
     package static func response(_ state: GatewayState) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("record_reads", state.recordsReads, to: &body)
+        var object: JSONObject = ["record_reads": state.recordsReads]
         if state.logRules >= .v6, let directory = state.directory {
-            object.member("notify", FindingAudience(directory).recipients, to: &body)
-            object.member("notify_is_default", directory.findings.notify == nil, to: &body)
-            object.member("watch_backups", directory.backups.isWatched, to: &body)
+            object += [
+                "notify": FindingAudience(directory).recipients,
+                "notify_is_default": directory.findings.notify == nil,
+                "watch_backups": directory.backups.isWatched,
+            ]
         }
-        object.close(to: &body)
-        return .json(body)
+        return .json(object)
     }
 }

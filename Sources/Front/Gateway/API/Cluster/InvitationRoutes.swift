@@ -52,8 +52,8 @@ enum InvitationRoutes {
         return .command(
             request.command(
                 .directory(.invitation(.create(row))), auditedAs: "members/invite",
-                subject: "\(node)", details: InvitationJSON.encode(row, reason: reason), bytes,
-                then: .respond(.json(InvitationJSON.encode(row)))))
+                subject: "\(node)", details: InvitationJSON.json(row, reason: reason), bytes,
+                then: .respond(.json(InvitationJSON.json(row)))))
     }
 
     static let status: Route = .init(
@@ -91,7 +91,7 @@ enum InvitationRoutes {
                 .invitation(.fetch(joiner.node, secretDigest: joiner.secretDigest, keyDigest: key)))
         )
         let record = RecordEncoder.administration(
-            action: "members/join", subject: "\(joiner.node)", details: AuditRecord.noDetails,
+            action: "members/join", subject: "\(joiner.node)", details: Array("{}".utf8),
             application: "", writtenBy: InvitationChange.writer)
         let response = Response(status: 200, contentType: "application/x-tar", body: archive)
         return .command(

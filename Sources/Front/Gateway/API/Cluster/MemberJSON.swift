@@ -1,4 +1,3 @@
-import Diagnosis
 import JSON
 import PeerWire
 import Records
@@ -23,47 +22,29 @@ enum MemberJSON {
     /// The members, as the leader reported them.
     static func report(
         _ report: MemberReport, for author: TokenID?, at time: Timestamp, _ state: GatewayState
-    ) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("entry", report.index.value, to: &body)
-        object.member("voters", UInt64(report.members.count { $0.role == .voter }), to: &body)
-        object.name("members", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for member in report.members {
-            array.element(to: &body)
-            append(member, lastIndex: report.lastIndex, to: &body)
-        }
-        array.close(to: &body)
+    ) -> JSONObject {
+        let voters = report.members.count { $0.role == .voter }
+        let members = report.members.map { json($0, lastIndex: report.lastIndex) }
+        var object: JSONObject = [
+            "entry": report.index.value, "voters": voters, "members": members,
+        ]
         if let author {
-            MadeTokens.addMembers(
-                ofHostTokens: report.hostTokens, for: author, at: time, state, &object, to: &body)
+            object += MadeTokens.members(
+                ofHostTokens: report.hostTokens, for: author, at: time, state)
         }
-        object.close(to: &body)
-        return body
+        return object
     }
 
-    private static func append(
-        _ member: NodeStatus.Member, lastIndex: LogIndex, to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("id", UInt64(member.id.value), to: &output)
-        object.member("address", member.address, to: &output)
-        object.member("member", slug(of: member.role), to: &output)
-        object.name("incarnation", to: &output)
-        if member.incarnation == .unknown {
-            JSONWriter.appendNull(to: &output)
-        } else {
-            JSONWriter.append(member.incarnation.description, to: &output)
-        }
-        object.member("disk_went_back", member.isDistrusted, to: &output)
-        object.member("reachable", member.isReachable, to: &output)
-        object.member("durable_index", member.durable.value, to: &output)
-        let lag: UInt64 = lastIndex.value - min(member.durable.value, lastIndex.value)
-        object.name("lag_entries", to: &output)
-        (member.durable > .zero ? Optional(lag) : nil).orNull.appendJSON(to: &output)
-        object.member("position_known", member.durable > .zero, to: &output)
-        object.close(to: &output)
+    private static func json(_ member: NodeStatus.Member, lastIndex: LogIndex) -> JSONObject {
+        let incarnation = member.incarnation == .unknown ? nil : member.incarnation.description
+        let isKnown = member.durable > .zero
+        let lag = isKnown ? lastIndex.value - min(member.durable.value, lastIndex.value) : nil
+        return [
+            "id": member.id.value, "address": member.address, "member": slug(of: member.role),
+            "incarnation": incarnation.orNull, "disk_went_back": member.isDistrusted,
+            "reachable": member.isReachable, "durable_index": member.durable.value,
+            "lag_entries": lag.orNull, "position_known": isKnown,
+        ]
     }
 
     static func slug(of role: Membership.Role) -> String {

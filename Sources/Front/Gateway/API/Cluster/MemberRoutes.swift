@@ -1,4 +1,5 @@
 import HTTPWire
+import JSON
 import PeerWire
 import Records
 
@@ -50,7 +51,7 @@ enum MemberRoutes {
         response: .json(ClusterResponse.upgradeSchema)
     ) { request, _, _, _ throws(Refusal) in
         let record: [UInt8] = AuditRecord.encode(
-            "cluster/upgrade", "", AuditRecord.noDetails, by: request.credential)
+            "cluster/upgrade", "", JSONObject([:]), by: request.credential)
         return .cluster(.raiseRules(record: record), author: request.credential.id)
     }
 

@@ -25,8 +25,8 @@ enum RecoveryRoutes {
         return .command(
             request.command(
                 .look(at: []), auditedAs: RecoveryRecord.action, subject: "",
-                details: record.details, bytes,
-                then: .respond(.json(Array(#"{"recorded":true}"#.utf8)))))
+                details: RawJSON(record.details), bytes,
+                then: .respond(.json(["recorded": true]))))
     }
 
     static let close: Route = .init(
@@ -54,7 +54,7 @@ enum RecoveryRoutes {
         return .command(
             request.command(
                 .eraseBatch(batch), auditedAs: "audit_events_fmp/erase", subject: "",
-                details: AuditRecord.details(["reason": batch.reason]), bytes))
+                details: JSONObject(["reason": batch.reason]), bytes))
     }
 
     /// nil unless the command closes marks.
@@ -70,11 +70,7 @@ enum RecoveryRoutes {
             case .refused: "permission-denied"
             }
         }
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("outcomes", outcomes, to: &body)
-        object.close(to: &body)
-        return .json(body)
+        return .json(["outcomes": outcomes])
     }
 
     private static func readMarks(_ reader: inout ParameterReader, _ bytes: Span<UInt8>)

@@ -27,22 +27,13 @@ struct SegmentList: BufferedReader {
         guard let found, found.outcome == .found,
             let manifest = Manifest(found.bytes.span, SHA256())
         else { throw Refusal(.notReady) }
-        var output: [UInt8] = []
-        var body = JSONObjectWriter(to: &output)
-        body.name("segments", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for segment in manifest.segments {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            object.member("first_sequence", segment.firstSequence.value, to: &output)
-            object.member("next_sequence", segment.nextSequence.value, to: &output)
-            object.member("bytes", UInt64(segment.byteCount), to: &output)
-            object.member("generation", UInt64(segment.generation), to: &output)
-            object.member("sealed_at", RFC3339.text(segment.seal.timestamp), to: &output)
-            object.close(to: &output)
+        let segments = manifest.segments.map { segment -> JSONObject in
+            [
+                "first_sequence": segment.firstSequence.value,
+                "next_sequence": segment.nextSequence.value, "bytes": segment.byteCount,
+                "generation": segment.generation, "sealed_at": segment.seal.timestamp,
+            ]
         }
-        array.close(to: &output)
-        body.close(to: &output)
-        return [.respond(.json(output))]
+        return [.respond(.json(["segments": segments]))]
     }
 }

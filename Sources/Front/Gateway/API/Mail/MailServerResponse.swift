@@ -13,39 +13,31 @@ package enum MailServerResponse {
     ])
 
     package static func settings(_ state: GatewayState) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("configured", state.directory?.mailServer != nil, to: &body)
+        var object: JSONObject = ["configured": state.directory?.mailServer != nil]
         if let server = state.directory?.mailServer {
-            object.member("server", server.address, to: &body)
-            object.member("from", server.sender, to: &body)
+            object += ["server": server.address, "from": server.sender]
             if let login = server.login {
-                object.member("user", login.user, to: &body)
                 let isReadable = !server.isUnreadable(with: state.targetSite.key)
-                object.member("password_readable", isReadable, to: &body)
+                object += ["user": login.user, "password_readable": isReadable]
             }
-            object.member("insecure_plain", server.allowsPlain, to: &body)
+            object.add("insecure_plain", server.allowsPlain)
         }
         if let name = state.mailSite.flagsServer {
-            object.member("flags_server", name, to: &body)
             let sender = state.mailSender
-            if !sender.isEmpty { object.member("flags_from", sender, to: &body) }
+            object += ["flags_server": name, "flags_from": sender.isEmpty ? nil : sender]
         }
-        if let problem = state.mailProblem { object.member("problem", problem, to: &body) }
-        if let last = state.directory?.targets.lastMail {
-            LastDeliveryJSON.add(at: last.time, error: last.outcome.error, in: &object, to: &body)
-        }
-        object.close(to: &body)
-        return .json(body)
+        let last = state.directory?.targets.lastMail
+        object += [
+            "problem": state.mailProblem,
+            "last_delivery": last.map {
+                LastDeliveryJSON.json(at: $0.time, error: $0.outcome.error)
+            },
+        ]
+        return .json(object)
     }
 
     /// `error`: nil if the server accepted the mail.
     package static func tested(error: String?) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("ok", error == nil, to: &body)
-        object.member("text", error ?? "the mail server accepted the test message", to: &body)
-        object.close(to: &body)
-        return .json(body)
+        .json(["ok": error == nil, "text": error ?? "the mail server accepted the test message"])
     }
 }

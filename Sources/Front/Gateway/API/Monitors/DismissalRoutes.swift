@@ -210,7 +210,7 @@ enum DismissalRoutes {
                 command: DirectoryCommand(
                     request: id, author: credential.id, change: .directory(.monitor(change))),
                 record: AuditRecord.encode(
-                    "scripts/\(verb)", text(ofMark: subject.key.mark()), details.jsonBytes,
+                    "scripts/\(verb)", text(ofMark: subject.key.mark()), details,
                     by: credential),
                 surface: .native, then: .respond(.json(result))))
     }

@@ -24,7 +24,7 @@ enum MonitorRoutes {
             replacing: nil, &request, bytes, state)
         return plan(
             .create(definition), of: definition.name, auditedAs: "monitors/create",
-            details: MonitorJSON.json(definition).jsonBytes, &request, bytes)
+            details: MonitorJSON.json(definition), &request, bytes)
     }
 
     static let index: Route = .init(
@@ -68,7 +68,7 @@ enum MonitorRoutes {
                 replacing: row.definition, &request, bytes, state)
             return plan(
                 .update(definition), of: row.name, auditedAs: "monitors/update",
-                details: MonitorJSON.json(definition).jsonBytes, &request, bytes)
+                details: MonitorJSON.json(definition), &request, bytes)
         })
 
     static let test: Route = .init(
@@ -157,7 +157,7 @@ enum MonitorRoutes {
     /// Sends the command, then responds with the monitor.
     static func plan(
         _ change: MonitorChange, of name: String, auditedAs action: String,
-        details: [UInt8] = AuditRecord.noDetails, _ request: inout Request, _ bytes: Span<UInt8>
+        details: JSONObject = [:], _ request: inout Request, _ bytes: Span<UInt8>
     ) -> RequestPlan {
         let reveal: CommandPlan.Reveal = .monitor(name, at: request.time.wall)
         return .command(

@@ -1,6 +1,7 @@
 import Bytes
 import ExportFormat
 import HTTPWire
+import JSON
 import Ledger
 import Records
 
@@ -19,7 +20,7 @@ enum MuteRoutes {
             else { return try add(quiet, to: row, &request, bytes, state) }
             return MonitorRoutes.plan(
                 .mute(name: row.name, until: until), of: row.name, auditedAs: "monitors/mute",
-                details: AuditRecord.details(["until": RFC3339.text(until)]), &request, bytes)
+                details: ["until": until], &request, bytes)
         })
 
     /// Quiet times that repeat or have yet to begin stay.

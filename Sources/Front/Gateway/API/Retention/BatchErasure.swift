@@ -38,7 +38,7 @@ enum BatchErasure {
             request.command(
                 .eraseBatch(ErasureBatch(uniqueIDs: uniqueIDs, reason: reason)),
                 auditedAs: "audit_events_fmp/erase", subject: "",
-                details: AuditRecord.details(["reason": reason]), bytes))
+                details: JSONObject(["reason": reason]), bytes))
     }
 
     /// Each unique_id once, in the order of the request; they are compared as bytes.

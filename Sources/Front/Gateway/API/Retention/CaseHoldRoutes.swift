@@ -47,7 +47,7 @@ enum CaseHoldRoutes {
             request.command(
                 .addCaseHold(hold), auditedAs: "case_holds/create",
                 subject: String(decoding: hold.name, as: UTF8.self),
-                details: CaseHoldJSON.json(hold).jsonBytes, bytes))
+                details: CaseHoldJSON.json(hold), bytes))
     }
 
     static let count: Route = .init(

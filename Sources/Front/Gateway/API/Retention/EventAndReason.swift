@@ -1,3 +1,4 @@
+import JSON
 import Records
 
 /// The parameters of an erasure or a legal hold.
@@ -21,7 +22,7 @@ struct EventAndReason {
 
     /// The details of the administrative event. Its subject stays empty: the leader writes the mark
     /// of the unique_id there.
-    var details: [UInt8] { AuditRecord.details(["reason": reason]) }
+    var details: JSONObject { ["reason": reason] }
 
     /// The bytes of a text, unchanged; empty after an error.
     private static func required(

@@ -1,3 +1,4 @@
+import JSON
 import Ledger
 package import PeerWire
 import Records
@@ -111,7 +112,7 @@ package struct QuoteSearch: BufferedReader {
                 command: DirectoryCommand(
                     request: commandID, author: access.credential.id, change: .eraseRecords(order)),
                 record: AuditRecord.encode(
-                    "audit_events_fmp/erase", "", AuditRecord.details(["reason": reason]),
+                    "audit_events_fmp/erase", "", JSONObject(["reason": reason]),
                     by: access.credential), reveal: .erasedRecords(page.json), surface: .native))
     }
 

@@ -1,5 +1,6 @@
 import Diagnosis
 import HTTPWire
+import JSON
 import PeerWire
 import Records
 
@@ -25,7 +26,7 @@ enum RetentionRoutes {
         return .command(
             request.command(
                 .compact(asked.order), auditedAs: CompactionOrder.startAction, subject: "",
-                details: AuditRecord.details(["policy": asked.policy]), bytes))
+                details: JSONObject(["policy": asked.policy]), bytes))
     }
 
     static let listCompactions: Route = .init(

@@ -43,12 +43,12 @@ struct RetentionSettingRequest {
     }
 
     /// The details of the administrative event.
-    var details: [UInt8] {
-        JSONObject([
+    var details: JSONObject {
+        [
             "policy": setting.order.policyText,
             "every_seconds": setting.intervalMicroseconds / 1_000_000,
             "periods": setting.order.applications.map(\.text),
-        ]).jsonBytes
+        ]
     }
 
     private static func interval(

@@ -1,14 +1,15 @@
+import JSON
 import Records
 
 /// A change to a sink, with the action and details of the administrative event that records it.
 struct SinkChangeRequest {
     private let change: DirectoryChange
     private let action: String
-    private let details: [UInt8]
+    private let details: any JSONValue
 
     init(
         _ change: DirectoryChange, auditedAs action: String,
-        details: [UInt8] = AuditRecord.noDetails
+        details: any JSONValue = JSONObject([:])
     ) {
         self.change = change
         self.action = action

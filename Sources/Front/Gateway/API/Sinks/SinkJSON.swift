@@ -10,18 +10,13 @@ enum SinkJSON {
 
     static func list(
         _ sinks: [SubscriptionRow], _ unread: UnreadTimes, at time: Timestamp, _ state: GatewayState
-    ) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.name("sinks", to: &output)
+    ) -> JSONObject {
         let views: [SinkView] = sinks.compactMap { row in
             var view = view(row, logEnd: state.logEnd, at: time, state.targetSite, state.directory)
             view?.unread = unread.view(of: row)
             return view
         }
-        views.appendJSON(to: &output)
-        object.close(to: &output)
-        return output
+        return ["sinks": views]
     }
 
     static func state(of row: SubscriptionRow, _ sink: Sink, at time: Timestamp) -> String {
@@ -57,11 +52,7 @@ enum SinkJSON {
         return view
     }
 
-    static func append(settingsOf row: SubscriptionRow, to output: inout [UInt8]) {
-        settings(of: row).appendJSON(to: &output)
-    }
-
-    private static func settings(of row: SubscriptionRow) -> SinkView.Settings {
+    static func settings(of row: SubscriptionRow) -> SinkView.Settings {
         var view = SinkView.Settings()
         guard let sink = row.sink else { return view }
         (view.kind, view.address) = (sink.kind.slug, sink.address)

@@ -23,11 +23,7 @@ enum SinkPosition {
             let detail: String = "the list of skipped events is full: resend or dismiss them first"
             throw Refusal.judging([ParameterFault("from", .notAllowed, detail)])
         }
-        var details: [UInt8] = []
-        var object = JSONObjectWriter(to: &details)
-        object.member("from", from.value, to: &details)
-        object.member("next_sequence_before", row.position.value, to: &details)
-        object.close(to: &details)
+        let details: JSONObject = ["from": from.value, "next_sequence_before": row.position.value]
         let change: DirectoryChange = .changeSink(row.id, .resume(from: from))
         return SinkChangeRequest(change, auditedAs: "sinks/resume", details: details)
             .plan(for: row.name, &request, bytes, hint: start.position?.hint)
@@ -41,7 +37,7 @@ enum SinkPosition {
         try SinkChangeRequest.requireHistories(state)
         let sequences: Range<Sequence> = try requestedRange(request.query)
         let skipped: [SkippedRange] = row.sink?.history.skipped ?? []
-        let details: [UInt8] = details(of: skipped.filter { $0.sequences.overlaps(sequences) })
+        let details: JSONObject = details(of: skipped.filter { $0.sequences.overlaps(sequences) })
         let change: DirectoryChange = .changeSink(row.id, .resend(sequences))
         return SinkChangeRequest(change, auditedAs: "sinks/resend", details: details)
             .plan(for: row.name, &request, bytes)
@@ -68,7 +64,7 @@ enum SinkPosition {
                 ParameterFault(first < from ? "from" : "until", .notAllowed, detail)
             ])
         }
-        let details: [UInt8] = details(of: skipped.filter { $0.isWithin(sequences) })
+        let details: JSONObject = details(of: skipped.filter { $0.isWithin(sequences) })
         let change: DirectoryChange = .changeSink(row.id, .dismiss(sequences))
         return SinkChangeRequest(change, auditedAs: "sinks/dismiss", details: details)
             .plan(for: row.name, &request, bytes)
@@ -84,15 +80,11 @@ enum SinkPosition {
     }
 
     /// The details of the administrative event: how many events the ranges hold, and where.
-    private static func details(of ranges: [SkippedRange]) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("count", ranges.reduce(UInt64(0)) { $0 + $1.count }, to: &output)
-        if let first = ranges.first, let last = ranges.last {
-            object.member("first_sequence", first.sequences.lowerBound.value, to: &output)
-            object.member("last_sequence", last.last.value, to: &output)
-        }
-        object.close(to: &output)
-        return output
+    private static func details(of ranges: [SkippedRange]) -> JSONObject {
+        let count = ranges.reduce(UInt64(0)) { $0 + $1.count }
+        return [
+            "count": count, "first_sequence": ranges.first?.sequences.lowerBound.value,
+            "last_sequence": ranges.last?.last.value,
+        ]
     }
 }

@@ -1,4 +1,5 @@
 import Delivery
+import Diagnosis
 import JSON
 import Ledger
 import Records
@@ -33,10 +34,9 @@ enum SinkSettings {
             term: filter.term, query: filter.query,
             maker: String(decoding: request.credential.writtenBy, as: UTF8.self),
             position: from ?? .greatest, sink: sink)
-        var details: [UInt8] = []
         var recorded = row
         recorded.sink?.address = Sink.recorded(address: sink.address)
-        SinkJSON.append(settingsOf: recorded, to: &details)
+        let details = SinkJSON.settings(of: recorded)
         let hint = start.position?.hint ?? StartHint.text(new: row, now: request.time.wall, state)
         return SinkChangeRequest(
             .createSubscription(row), auditedAs: "sinks/create", details: details
@@ -145,23 +145,17 @@ enum SinkSettings {
         try RemovalsParameter.requireRules(state)
     }
 
-    /// The fields that an update sets, as a JSON object.
-    private static func details(of update: SinkUpdate) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        if let address = update.address {
-            object.member("address", Sink.recorded(address: address), to: &output)
-        }
-        if let filters = update.filters { object.member("filters", filters, to: &output) }
-        if let term = update.term { object.member("search.term", term, to: &output) }
-        if let query = update.query { object.member("q", query, to: &output) }
+    /// The fields that an update sets.
+    private static func details(of update: SinkUpdate) -> JSONObject {
+        var object: JSONObject = [
+            "address": update.address.map { Sink.recorded(address: $0) }, "filters": update.filters,
+            "search.term": update.term, "q": update.query,
+        ]
         let changed: Sink.Options = update.enabled.union(update.disabled)
         for (name, option) in Sink.Options.named where changed.contains(option) {
-            object.name(name.text, to: &output)
-            JSONWriter.append(update.enabled.contains(option), to: &output)
+            object.add(name.text, update.enabled.contains(option))
         }
-        object.close(to: &output)
-        return output
+        return object
     }
 }
 

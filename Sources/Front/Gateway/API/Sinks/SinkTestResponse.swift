@@ -1,4 +1,5 @@
 package import Delivery
+import JSON
 
 /// The outcome of sending a test event to a sink.
 package enum SinkTestResponse {
@@ -11,7 +12,7 @@ package enum SinkTestResponse {
         _ outcome: SinkOutcome, isAcknowledged: Bool, requestID: String
     ) -> Response {
         switch outcome {
-        case .taken: .json(Array("{\"taken\":true,\"acknowledged\":\(isAcknowledged)}".utf8))
+        case .taken: .json(["taken": true, "acknowledged": isAcknowledged])
         case .takenInPart(let reason, _, _), .later(let reason, _), .refused(let reason, _),
             .paused(let reason):
             .problem(502, "sink-not-reached", reason, requestID)

@@ -39,13 +39,11 @@ enum SubscriptionCreation {
             try EventAccess(credential, to: .subscription(row.reach), state).validate(
                 wanted.expression)
         }
-        var details: [UInt8] = []
-        SubscriptionJSON.append(conditionsOf: row, to: &details)
         let hint = start.position?.hint ?? StartHint.text(new: row, now: request.time.wall, state)
         return .command(
             request.command(
                 .directory(.createSubscription(row)), auditedAs: "subscriptions/create",
-                subject: name, details: details, bytes,
+                subject: name, details: SubscriptionJSON.conditions(of: row), bytes,
                 then: .subscription(name, of: row.application, hint: hint)))
     }
 

@@ -86,20 +86,13 @@ struct SubscriptionReset: BufferedReader {
 
     private func response(_ state: GatewayState) -> Response {
         let isForward = start.sequence > row.position
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("name", row.name, to: &body)
-        object.member("application", row.application, to: &body)
-        object.member("dry_run", command == nil, to: &body)
-        object.member("previous_sequence", row.position.value, to: &body)
-        object.member("next_sequence", start.sequence.value, to: &body)
-        object.member("read_again", isForward ? 0 : count, to: &body)
-        object.member("skipped", isForward ? count : 0, to: &body)
-        object.member("may_lack", missing.names, to: &body)
         let hints = [start.hint, state.logRules.resetsSubscriptions ? nil : Self.upgradeAdvice]
             .compactMap(\.self)
-        if !hints.isEmpty { object.member("hint", hints.joined(separator: "; "), to: &body) }
-        object.close(to: &body)
-        return .json(body)
+        return .json([
+            "name": row.name, "application": row.application, "dry_run": command == nil,
+            "previous_sequence": row.position.value, "next_sequence": start.sequence.value,
+            "read_again": isForward ? 0 : count, "skipped": isForward ? count : 0,
+            "may_lack": missing.names, "hint": hints.isEmpty ? nil : hints.joined(separator: "; "),
+        ])
     }
 }

@@ -1,10 +1,11 @@
 import Diagnosis
+import JSON
 import Ledger
 package import Records
 
 /// Responses that subscriptions and sinks share.
 package enum SubscriptionResponse {
-    static let deleted: Response = .json(Array("{\"deleted\":true}".utf8))
+    static let deleted: Response = .json(["deleted": true])
     static let deletedSchema: Schema = .object([.required("deleted", .constant(true))])
 
     /// The subscription or sink as the directory has it now.
@@ -16,15 +17,11 @@ package enum SubscriptionResponse {
         guard let row = state.directory?.subscription(name, of: application) else {
             return .problem(404, "no-such-subscription", "It was deleted meanwhile.", requestID)
         }
-        var body: [UInt8] = []
-        if row.sink == nil {
-            SubscriptionJSON.append(row, hint: hint, at: time, to: &body)
-        } else {
+        guard
             var view = SinkJSON.view(
                 row, logEnd: state.logEnd, at: time, state.targetSite, state.directory)
-            view?.hint = hint
-            view?.appendJSON(to: &body)
-        }
-        return .json(body)
+        else { return .json(SubscriptionJSON.json(row, hint: hint, at: time)) }
+        view.hint = hint
+        return .json(view.json)
     }
 }

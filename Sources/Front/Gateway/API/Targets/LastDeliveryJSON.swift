@@ -10,23 +10,8 @@ enum LastDeliveryJSON {
     static let mailSchema: Schema = .array(
         .object([.required("address", .text()), .required("last_delivery", schema)]))
 
-    static func add(
-        at time: Timestamp, error: String?, in parent: inout JSONObjectWriter,
-        to body: inout [UInt8]
-    ) {
-        parent.members(of: ["last_delivery": json(at: time, error: error)], to: &body)
-    }
-
     static func json(at time: Timestamp, error: String?) -> JSONObject {
         ["at": time, "ok": error == nil, "text": error ?? "delivered"]
-    }
-
-    /// Adds `mail_deliveries`, if mail to any of the recipients was tried.
-    static func addMail(
-        to recipients: [String], _ state: GatewayState, in parent: inout JSONObjectWriter,
-        to body: inout [UInt8]
-    ) {
-        parent.members(of: ["mail_deliveries": mail(to: recipients, state)], to: &body)
     }
 
     /// The value of `mail_deliveries`; nil unless mail to any of the recipients was tried.

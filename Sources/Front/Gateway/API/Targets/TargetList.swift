@@ -36,24 +36,16 @@ package enum TargetList {
         let reach = ObjectReach(
             of: reader, to: ("targets", "create"), in: state.directory ?? Directory())
         let uses = mayCreate ? uses(state) : [:]
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        // An alert to the heartbeat's URL would pass for a heartbeat.
-        object.member("targets", names.filter { $0 != site.heartbeat }, to: &body)
-        object.member("mail", state.sendsMail, to: &body)
-        if !state.mailSender.isEmpty { object.member("from", state.mailSender, to: &body) }
-        object.name("details", to: &body)
-        var array = JSONArrayWriter(to: &body)
-        for name in names {
-            array.element(to: &body)
-            appendDetail(
-                name, usedBy: labels(of: uses[name] ?? [], within: reach), state, to: &body)
+        let details = names.map {
+            detail($0, usedBy: labels(of: uses[$0] ?? [], within: reach), state)
         }
-        array.close(to: &body)
-        object.member("can_change", mayCreate && state.logRules >= .v5, to: &body)
-        object.member("has_key", site.key != nil, to: &body)
-        object.close(to: &body)
-        return .json(body)
+        return .json([
+            // An alert to the heartbeat's URL would pass for a heartbeat.
+            "targets": names.filter { $0 != site.heartbeat },
+            "mail": state.sendsMail, "from": state.mailSender.isEmpty ? nil : state.mailSender,
+            "details": details, "can_change": mayCreate && state.logRules >= .v5,
+            "has_key": site.key != nil,
+        ])
     }
 
     /// `Directory.targetUses`, with this gateway's heartbeat.
@@ -72,25 +64,17 @@ package enum TargetList {
     }
 
     /// A file hides a stored target of its name, as it does for deliveries.
-    private static func appendDetail(
-        _ name: String, usedBy uses: [String], _ state: GatewayState, to body: inout [UInt8]
-    ) {
+    private static func detail(_ name: String, usedBy uses: [String], _ state: GatewayState)
+        -> JSONObject
+    {
         let row = state.targetSite.hasFile(name) ? nil : state.directory?.targets.row(named: name)
-        var object = JSONObjectWriter(to: &body)
-        object.member("name", name, to: &body)
-        object.name("kind", to: &body)
-        if let row {
-            JSONWriter.append(row.kind.slug, to: &body)
-        } else {
-            JSONWriter.appendNull(to: &body)
-        }
-        object.member("source", row == nil ? "file" : "stored", to: &body)
-        object.member("readable", !state.targetSite.unreadable.contains(name), to: &body)
-        object.member("used_by", uses, to: &body)
-        if let last = lastDelivery(to: name, state) {
-            LastDeliveryJSON.add(at: last.time, error: last.error, in: &object, to: &body)
-        }
-        object.close(to: &body)
+        let last = lastDelivery(to: name, state)
+        return [
+            "name": name, "kind": row.map(\.kind.slug).orNull,
+            "source": row == nil ? "file" : "stored",
+            "readable": !state.targetSite.unreadable.contains(name), "used_by": uses,
+            "last_delivery": last.map { LastDeliveryJSON.json(at: $0.time, error: $0.error) },
+        ]
     }
 
     /// The newest among alerts, tests, and the events of the sink of this name.

@@ -23,18 +23,13 @@ package enum TargetResponse {
     }
 
     static func stored(_ row: TargetRow) -> Response {
-        .json(AuditRecord.details(["name": row.name, "kind": row.kind.slug]))
+        .json(["name": row.name, "kind": row.kind.slug])
     }
 
     /// `status`: the receiver's, if it responded. `error`: nil if it took the message.
     package static func tested(status: Int?, error: String?) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("ok", error == nil, to: &body)
-        if let status { object.member("status", Int64(status), to: &body) }
-        object.member("text", error ?? "the receiver took the test message", to: &body)
-        object.close(to: &body)
-        return .json(body)
+        let text = error ?? "the receiver took the test message"
+        return .json(["ok": error == nil, "status": status, "text": text])
     }
 
     static func notFound(_ requestID: String) -> Response {

@@ -117,7 +117,7 @@ enum TargetRoutes {
         // The id is random, because a repeated request sends another message.
         return .command(
             ReadAudit.command(
-                "targets/test", subject: name, uniqueID: [], details: AuditRecord.noDetails,
+                "targets/test", subject: name, uniqueID: [], details: Array("{}".utf8),
                 by: request.credential, id: request.entropy().request, then: .tryTarget(target)))
     }
 

@@ -1,3 +1,4 @@
+import JSON
 import Ledger
 package import Records
 
@@ -58,8 +59,10 @@ package enum Authorization {
         }
         var refusal = Refusal(.clientRequired)
         refusal.redirect = state.settings.clientRegistrationURL
-        refusal.session = SessionJSON.object(
-            session, text: text, application: "", isFull: false, state)
+        refusal.session =
+            SessionJSON.json(
+                session, text: text, application: "", isFull: false, state
+            ).jsonBytes
         return refusal
     }
 

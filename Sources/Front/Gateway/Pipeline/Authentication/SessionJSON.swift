@@ -15,36 +15,27 @@ enum SessionJSON {
 
     /// A session as an object. `text`: its token, which the directory does not have; empty where it
     /// is not known. `application`: in which its roles are told.
-    static func object(
+    static func json(
         _ session: SessionRow, text: [UInt8], application: String, isFull: Bool,
         _ state: GatewayState
-    ) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        if text.isEmpty {
-            object.member("id", session.id.description, to: &output)
-        } else {
-            object.member("token", String(decoding: text, as: UTF8.self), to: &output)
-        }
-        object.member("user_id", session.user.description, to: &output)
-        object.member("created_at", RFC3339.text(session.createdAt), to: &output)
-        object.name("expires_at", to: &output)
-        if let expiry = state.directory?.expiry(of: session) {
-            JSONWriter.append(RFC3339.text(expiry), to: &output)
-        } else {
-            JSONWriter.appendNull(to: &output)
-        }
-        if isFull, let user = state.directory?.user(session.user) {
+    ) -> JSONObject {
+        let expiry = state.directory?.expiry(of: session)
+        var object: JSONObject =
+            text.isEmpty
+            ? ["id": session.id.description] : ["token": String(decoding: text, as: UTF8.self)]
+        object += [
+            "user_id": session.user.description, "created_at": session.createdAt,
+            "expires_at": expiry.orNull,
+        ]
+        if isFull, let directory = state.directory, let user = directory.user(session.user) {
             let application = application.isEmpty ? session.application : application
-            object.member("application", application, to: &output)
-            object.name("user", to: &output)
-            UserJSON.append(user, state, to: &output)
-            object.member("records", user.records.slugs, to: &output)
-            let roles = state.directory?.roles(of: user, in: application).map(\.slug) ?? []
-            object.member("roles", roles, to: &output)
+            object += [
+                "application": application, "user": UserJSON.json(user, state),
+                "records": user.records.slugs,
+                "roles": directory.roles(of: user, in: application).map(\.slug),
+            ]
         }
-        object.close(to: &output)
-        return output
+        return object
     }
 }
 
@@ -65,42 +56,23 @@ enum UserJSON {
             .optional("suspended", .flag), MadeTokens.member, AccessReportJSON.member,
         ]))
 
-    static func append(_ user: UserRow, _ state: GatewayState, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("id", user.id.description, to: &output)
-        object.member("email", user.email, to: &output)
-        object.member("first_name", user.firstName, to: &output)
-        object.member("last_name", user.lastName, to: &output)
-        object.member("phone", user.phone, to: &output)
-        object.member("company_name", user.companyName, to: &output)
-        object.member("has_password", user.password != nil, to: &output)
-        object.member("records", user.records.slugs, to: &output)
-        object.member(
-            "roles", user.roles.map { "\($0.application)/\($0.role)" }, to: &output)
-        object.member("remember_me", user.remembersMe, to: &output)
-        object.member(
-            "cluster_administrator", user.standing.contains(.administersCluster), to: &output)
-        object.member("created_at", RFC3339.text(user.createdAt), to: &output)
-        object.member("updated_at", RFC3339.text(user.updatedAt), to: &output)
-        object.member(lastUsedOn: user.lastUsedOn, to: &output)
-        object.member("linked", user.link != nil, to: &output)
-        object.member(
-            "mapped_roles", user.mappedRoles.map { "\($0.application)/\($0.role)" }, to: &output)
-        object.member(
-            "assigned_roles_only", user.standing.contains(.assignedRolesOnly), to: &output)
-        object.member("suspended", state.directory?.keepsOut(user) ?? false, to: &output)
-        if let link = user.link {
-            object.member("last_sign_in_at", RFC3339.text(link.signedInAt), to: &output)
-        }
-        object.close(to: &output)
+    static func json(_ user: UserRow, _ state: GatewayState) -> JSONObject {
+        let isSuspended = state.directory?.keepsOut(user) ?? false
+        return [
+            "id": user.id.description, "email": user.email, "first_name": user.firstName,
+            "last_name": user.lastName, "phone": user.phone, "company_name": user.companyName,
+            "has_password": user.password != nil, "records": user.records.slugs,
+            "roles": names(user.roles), "remember_me": user.remembersMe,
+            "cluster_administrator": user.standing.contains(.administersCluster),
+            "created_at": user.createdAt, "updated_at": user.updatedAt,
+            "last_used_on": user.lastUsedOn.map(RFC3339.date).orNull, "linked": user.link != nil,
+            "mapped_roles": names(user.mappedRoles),
+            "assigned_roles_only": user.standing.contains(.assignedRolesOnly),
+            "suspended": isSuspended, "last_sign_in_at": user.link?.signedInAt,
+        ]
     }
-}
 
-extension JSONObjectWriter {
-    /// null if no use is on record, which includes all uses before `LogRules.v5`.
-    mutating func member(lastUsedOn day: Timestamp?, to output: inout [UInt8]) {
-        name("last_used_on", to: &output)
-        guard let day else { return JSONWriter.appendNull(to: &output) }
-        JSONWriter.append(RFC3339.date(day), to: &output)
+    static func names(_ roles: [RoleAssignment]) -> [String] {
+        roles.map { "\($0.application)/\($0.role)" }
     }
 }

@@ -63,8 +63,7 @@ struct NativeQuery {
         without left: [String], queryTime: Timestamp? = nil,
         adding member: (name: String, value: String)? = nil
     ) -> [UInt8] {
-        var json: [UInt8] = []
-        var object = JSONObjectWriter(to: &json)
+        var object: JSONObject = [:]
         let known: [String] = route.query.filter { $0.place == .query }.map { "\($0.name)" }
         let addedTime = queryTime.flatMap { text("query_time") == nil ? $0 : nil }
         for parameter in query.parameters {
@@ -72,16 +71,11 @@ struct NativeQuery {
             guard !left.contains(name), known.contains(name),
                 name != "query_time" || addedTime == nil
             else { continue }
-            object.name(name, to: &json)
-            JSONWriter.append(query.text.span, in: parameter.value, to: &json)
+            object.add(name, String(decoding: query.text[parameter.value], as: UTF8.self))
         }
-        if let addedTime { object.member("query_time", RFC3339.text(addedTime), to: &json) }
-        if let member {
-            object.name(member.name, to: &json)
-            JSONWriter.append(member.value, to: &json)
-        }
-        object.close(to: &json)
-        return TokenRedaction.redact(json)
+        object.add("query_time", addedTime)
+        if let member { object.add(member.name, member.value) }
+        return TokenRedaction.redact(object.jsonBytes)
     }
 
     func flag(

@@ -53,17 +53,14 @@ package struct RefusalCounts: Sendable {
 
     private static func record(of row: Row, _ state: GatewayState) -> [UInt8]? {
         let attempt = row.attempt
-        var details: [UInt8] = []
-        var object = JSONObjectWriter(to: &details)
-        object.member("reason", attempt.reason.rawValue, to: &details)
-        if let hint = attempt.newcomer { object.member("newcomer", hint, to: &details) }
-        object.member("count", row.count, to: &details)
-        object.member("first_at", RFC3339.text(row.firstAt), to: &details)
-        object.member("last_at", RFC3339.text(row.lastAt), to: &details)
-        object.close(to: &details)
+        let details: JSONObject = [
+            "reason": attempt.reason.rawValue, "newcomer": attempt.newcomer, "count": row.count,
+            "first_at": row.firstAt, "last_at": row.lastAt,
+        ]
         guard
             var record = RecordEncoder.administration(
-                action: attempt.action.rawValue, subject: attempt.subject, details: details,
+                action: attempt.action.rawValue, subject: attempt.subject,
+                details: details.jsonBytes,
                 application: attempt.application, writtenBy: RefusalAction.writer)
         else { return nil }
         // The erasure of a user who was deleted meanwhile may be over already.

@@ -14,43 +14,25 @@ enum ApplicationJSON {
             WidenedAccess.gainsMember, WidenedAccess.inheritsMember,
         ]))
 
-    static func append(
-        _ application: ApplicationRow, _ access: WidenedAccess = .init(), to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("id", UInt64(application.number), to: &output)
-        object.member("slug", application.slug, to: &output)
-        object.member("name", application.name, to: &output)
-        object.member("time_zone", application.times.timeZone, to: &output)
-        object.name("date_order", to: &output)
-        if let order = application.times.dateOrder {
-            JSONWriter.append(order.slug, to: &output)
-        } else {
-            JSONWriter.appendNull(to: &output)
-        }
-        access.append(in: &object, to: &output)
-        object.close(to: &output)
+    static func json(_ application: ApplicationRow, _ access: WidenedAccess = .init()) -> JSONObject
+    {
+        access.added(to: [
+            "id": application.number, "slug": application.slug, "name": application.name,
+            "time_zone": application.times.timeZone,
+            "date_order": application.times.dateOrder.map(\.slug).orNull,
+        ])
     }
 
     /// The details of an administrative event: each setting that `change` gives, with its new value
     /// and the one it had in `old`.
-    static func details(of change: ApplicationChange, from old: ApplicationRow?) -> [UInt8] {
-        let settings: [(name: StaticString, old: String?, new: String?)] = [
-            ("name", old?.name, change.name),
-            ("time_zone", old?.times.timeZone, change.timeZone),
-            ("date_order", old?.times.dateOrder?.slug, change.dateOrder?.slug),
-        ]
-        var details: [UInt8] = []
-        var object = JSONObjectWriter(to: &details)
-        for setting in settings {
-            guard let new = setting.new else { continue }
-            object.name(setting.name, to: &details)
-            var values = JSONObjectWriter(to: &details)
-            if let old = setting.old { values.member("from", old, to: &details) }
-            values.member("to", new, to: &details)
-            values.close(to: &details)
+    static func details(of change: ApplicationChange, from old: ApplicationRow?) -> JSONObject {
+        func setting(_ old: String?, _ new: String?) -> JSONObject? {
+            new.map { ["from": old, "to": $0] }
         }
-        object.close(to: &details)
-        return details
+        return [
+            "name": setting(old?.name, change.name),
+            "time_zone": setting(old?.times.timeZone, change.timeZone),
+            "date_order": setting(old?.times.dateOrder?.slug, change.dateOrder?.slug),
+        ]
     }
 }

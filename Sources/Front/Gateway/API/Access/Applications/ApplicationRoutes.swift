@@ -1,3 +1,4 @@
+import JSON
 import Ledger
 import Records
 
@@ -49,17 +50,14 @@ enum ApplicationRoutes {
         let slug: String = ApplicationParameters.existingSlug(&request.parameters, state)
         request.parameters.readViews()
         try request.parameters.validate()
-        return DirectoryPlan.found(request, state) { output in
-            if let row = state.directory?.application(slug) {
-                ApplicationJSON.append(row, to: &output)
-            }
-        }
+        guard let row = state.directory?.application(slug) else { throw Refusal(.applicationCrash) }
+        return DirectoryPlan.found(ApplicationJSON.json(row), request, state)
     }
 
     static let index: Route = DirectoryIndex<ApplicationRow>(
         attributes: [.init("slug") { $0.slug }, .init("name") { $0.name }],
         rows: { _, state in state.directory?.applications ?? [] },
-        append: { application, _, output in ApplicationJSON.append(application, to: &output) }
+        json: { application, _ in ApplicationJSON.json(application) }
     ).route("applications", summary: "List applications", row: ApplicationJSON.schema)
 
     static let update: Route = .init(
@@ -119,7 +117,7 @@ enum ApplicationRoutes {
 
     /// `command` with a response and a record that say what the new application opens, and to whom.
     private static func creation(
-        _ command: CommandPlan, of slug: String, roles: [RoleRow]?, details: [UInt8],
+        _ command: CommandPlan, of slug: String, roles: [RoleRow]?, details: JSONObject,
         by credential: Credential, _ state: GatewayState
     ) -> RequestPlan {
         let directory = state.directory ?? Directory()

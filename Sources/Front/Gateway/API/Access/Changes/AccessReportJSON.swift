@@ -40,86 +40,44 @@ enum AccessReportJSON {
     ])
 
     /// An object of `outcomeSchema`.
-    static func outcome(isChanged: Bool, _ report: AccessReport?) -> [UInt8] {
-        var output = Array("{\"changed\":\(isChanged)}".utf8)
-        addMember(report.map { encode($0) }, to: &output)
-        return output
-    }
-
-    /// Adds an encoded report to the object with which `output` ends.
-    static func addMember(_ report: [UInt8]?, to output: inout [UInt8]) {
-        guard let report else { return }
-        output.removeLast()
-        JSONWriter.appendRaw(",\"access_changes\":", to: &output)
-        output += report + [UInt8(ascii: "}")]
+    static func outcome(isChanged: Bool, _ report: AccessReport?) -> JSONObject {
+        ["changed": isChanged, "access_changes": report.map { json($0) }]
     }
 
     /// `withTokens` is false if the response has `active_tokens`, which the summary would repeat.
-    static func encode(_ report: AccessReport, withTokens: Bool = true) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("count", UInt64(report.count), to: &output)
-        object.member("locked_out", UInt64(report.lockedOut), to: &output)
-        object.member("may_be_locked_out", UInt64(report.mayBeLockedOut), to: &output)
-        object.member("sessions_ended", UInt64(report.endedSessions), to: &output)
+    static func json(_ report: AccessReport, withTokens: Bool = true) -> JSONObject {
         let paragraphs = AccessSummary.paragraphs(report, withTokens: withTokens)
-        append("summary", paragraphs, &object, &output) { paragraph, object, output in
-            object.member("who", paragraph.who, to: &output)
-            append("lines", paragraph.lines, &object, &output) { line, object, output in
-                object.member("text", line.text, to: &output)
-                if let command = line.command { object.member("command", command, to: &output) }
+        let summary = paragraphs.map { paragraph -> JSONObject in
+            let lines = paragraph.lines.map {
+                JSONObject(["text": $0.text, "command": $0.command])
             }
+            return ["who": paragraph.who, "lines": lines]
         }
-        append("users", report.users, &object, &output, members: appendUser)
-        object.close(to: &output)
-        return output
+        return [
+            "count": report.count, "locked_out": report.lockedOut,
+            "may_be_locked_out": report.mayBeLockedOut, "sessions_ended": report.endedSessions,
+            "summary": summary, "users": report.users.map(user),
+        ]
     }
 
-    private static func appendUser(
-        _ row: UserDifference, _ object: inout JSONObjectWriter, _ output: inout [UInt8]
-    ) {
-        object.member("id", row.user.id.description, to: &output)
-        object.member("email", row.user.email, to: &output)
-        object.member("login", row.login.rawValue, to: &output)
-        object.member("locked_out", row.isLockedOut, to: &output)
-        object.member("sessions_ended", UInt64(row.endedSessions), to: &output)
-        object.member("cluster_administrator", row.isAdministrator, to: &output)
-        append("applications", row.applications, &object, &output) { part, object, output in
-            object.member("application", part.after.application, to: &output)
-            object.member("gains", part.gains, to: &output)
-            object.member("loses", part.loses, to: &output)
-            object.member("permissions", Set(part.after.permissions).sorted(), to: &output)
-            object.member("reaching_all", Set(part.after.reaching).sorted(), to: &output)
+    private static func user(_ row: UserDifference) -> JSONObject {
+        let applications = row.applications.map { part -> JSONObject in
+            [
+                "application": part.after.application, "gains": part.gains, "loses": part.loses,
+                "permissions": Set(part.after.permissions).sorted(),
+                "reaching_all": Set(part.after.reaching).sorted(),
+            ]
         }
-        append("keeps", row.keeps, &object, &output) { source, object, output in
-            object.member("way", source.way, to: &output)
-            if let role = source.roleName { object.member("role", role, to: &output) }
-        }
-        object.member("tokens", row.tokens.map(\.id.description), to: &output)
-        if !row.endedTokens.isEmpty {
-            object.member("ended_tokens", row.endedTokens.map(\.id.description), to: &output)
-        }
-        if let command = AccessSentences(row: row, operand: "\(row.user.id)", provider: nil)
-            .restoreCommand
-        {
-            object.member("restore_command", command, to: &output)
-        }
-    }
-
-    /// Appends a member that is an array of objects.
-    private static func append<Row>(
-        _ name: StaticString, _ rows: [Row], _ object: inout JSONObjectWriter,
-        _ output: inout [UInt8],
-        members: (Row, inout JSONObjectWriter, inout [UInt8]) -> Void
-    ) {
-        object.name(name, to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for row in rows {
-            array.element(to: &output)
-            var element = JSONObjectWriter(to: &output)
-            members(row, &element, &output)
-            element.close(to: &output)
-        }
-        array.close(to: &output)
+        let keeps = row.keeps.map { JSONObject(["way": $0.way, "role": $0.roleName]) }
+        let ended = row.endedTokens.map(\.id.description)
+        let sentences = AccessSentences(row: row, operand: "\(row.user.id)", provider: nil)
+        return [
+            "id": row.user.id.description, "email": row.user.email, "login": row.login.rawValue,
+            "locked_out": row.isLockedOut, "sessions_ended": row.endedSessions,
+            "cluster_administrator": row.isAdministrator, "applications": applications,
+            "keeps": keeps, "tokens": row.tokens.map(\.id.description),
+            "ended_tokens": ended.isEmpty ? nil : ended,
+            "restore_command": sentences.restoreCommand,
+        ]
     }
 }

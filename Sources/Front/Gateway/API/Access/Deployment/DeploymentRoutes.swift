@@ -50,13 +50,7 @@ private struct Deployable: Sendable {
                 let directory: Directory = state.directory ?? Directory()
                 return names(state.router).map { ($0, !isWithdrawn($0, directory)) }
             },
-            append: { row, _, output in
-                var object = JSONObjectWriter(to: &output)
-                object.name(member, to: &output)
-                JSONWriter.append(row.name, to: &output)
-                object.member("deployed", row.isDeployed, to: &output)
-                object.close(to: &output)
-            }
+            json: { row, _ in [member: row.name, "deployed": row.isDeployed] }
         ).route(resource, summary: summary, row: schema)
     }
 

@@ -9,7 +9,7 @@ enum PermissionRoutes {
         [.get, .head], "/v1/self", summary: "Show whose token this is and what it may do",
         permission: nil, response: .json(SelfJSON.schema)
     ) { request, _, state, _ throws(Refusal) in
-        .respond(.json(SelfJSON.object(request.credential, state)))
+        .respond(.json(SelfJSON.json(request.credential, state)))
     }
 
     static let permissions: Route = .init(
@@ -33,6 +33,6 @@ enum PermissionRoutes {
                 ParameterFault("route", .unknownID, "resource/action, or a path of /openapi.json")
             ])
         }
-        return .respond(.json(PermissionsJSON.object(subject, operations, state)))
+        return .respond(.json(PermissionsJSON.json(subject, operations, state)))
     }
 }

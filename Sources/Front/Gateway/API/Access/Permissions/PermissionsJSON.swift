@@ -27,67 +27,38 @@ enum PermissionsJSON {
         .optional("why", .text()),
     ])
 
-    static func object(
+    static func json(
         _ subject: PermissionSubject, _ operations: [PermittedOperation], _ state: GatewayState
-    ) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("kind", subject.kind.rawValue, to: &body)
-        object.member("who", subject.name, to: &body)
-        if let email = subject.email { object.member("email", email, to: &body) }
-        object.member(
-            "administers_cluster", subject.credential.authority.administersCluster, to: &body)
-        if subject.mayRegister { object.member("may_register", true, to: &body) }
+    ) -> JSONObject {
+        func application(of credential: Credential, isRevoked: Bool) -> JSONObject {
+            let rows = operations.map { json($0, credential, isRevoked: isRevoked, state) }
+            return ["application": credential.application, "operations": rows]
+        }
+        var object: JSONObject = [
+            "kind": subject.kind.rawValue, "who": subject.name, "email": subject.email,
+            "administers_cluster": subject.credential.authority.administersCluster,
+            "may_register": subject.mayRegister ? true : nil,
+        ]
         if let credentials = subject.perApplication {
-            object.name("applications", to: &body)
-            var array = JSONArrayWriter(to: &body)
-            for credential in credentials {
-                array.element(to: &body)
-                var element = JSONObjectWriter(to: &body)
-                append(operations, credential, isRevoked: false, state, &element, to: &body)
-                element.close(to: &body)
-            }
-            array.close(to: &body)
+            object.add("applications", credentials.map { application(of: $0, isRevoked: false) })
         } else {
-            append(
-                operations, subject.credential, isRevoked: subject.isRevoked, state, &object,
-                to: &body)
+            object += application(of: subject.credential, isRevoked: subject.isRevoked)
         }
-        object.close(to: &body)
-        return body
+        return object
     }
 
-    /// Appends the members `application` and `operations`.
-    private static func append(
-        _ operations: [PermittedOperation], _ credential: Credential, isRevoked: Bool,
-        _ state: GatewayState, _ object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        object.member("application", credential.application, to: &output)
-        object.name("operations", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for operation in operations {
-            array.element(to: &output)
-            append(operation, credential, isRevoked: isRevoked, state, to: &output)
-        }
-        array.close(to: &output)
-    }
-
-    private static func append(
+    private static func json(
         _ operation: PermittedOperation, _ credential: Credential, isRevoked: Bool,
-        _ state: GatewayState, to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("operation", operation.name, to: &output)
-        object.member("routes", operation.paths, to: &output)
+        _ state: GatewayState
+    ) -> JSONObject {
+        var object: JSONObject = ["operation": operation.name, "routes": operation.paths]
         do throws(Refusal) {
             if isRevoked, operation.needsToken { throw Refusal(.invalidToken) }
             let reach: PermittedReach? = try PermittedReach.of(credential, in: operation, state)
-            object.member("may", true, to: &output)
-            if let reach { object.member("reach", reach.rawValue, to: &output) }
+            object += ["may": true, "reach": reach?.rawValue]
         } catch {
-            object.member("may", false, to: &output)
-            object.member("why", error.message, to: &output)
+            object += ["may": false, "why": error.message]
         }
-        object.close(to: &output)
+        return object
     }
 }

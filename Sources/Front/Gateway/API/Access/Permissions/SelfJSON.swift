@@ -14,43 +14,38 @@ enum SelfJSON {
         .optional("applications", .array(.text())),
     ])
 
-    static func object(_ credential: Credential, _ state: GatewayState) -> [UInt8] {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("kind", credential.session == nil ? "token" : "session", to: &body)
-        object.member("id", credential.id.description, to: &body)
-        object.member("application", credential.application, to: &body)
+    static func json(_ credential: Credential, _ state: GatewayState) -> JSONObject {
+        var object: JSONObject = [
+            "kind": credential.session == nil ? "token" : "session",
+            "id": credential.id.description, "application": credential.application,
+        ]
         if let user = credential.session.flatMap({ state.directory?.user($0.user) }) {
-            object.member("email", user.email, to: &body)
             let names: [String] = [user.firstName, user.lastName].filter { !$0.isEmpty }
-            object.member("name", names.joined(separator: " "), to: &body)
-            object.member("linked", user.link != nil, to: &body)
-            object.member("remember_me", user.remembersMe, to: &body)
+            object += [
+                "email": user.email, "name": names.joined(separator: " "),
+                "linked": user.link != nil, "remember_me": user.remembersMe,
+            ]
             // Until the upgrade is finished, another gateway may ignore `Daybook-Application`.
             if let directory = state.directory, state.logRules >= .v6,
                 !credential.authority.administersCluster
             {
                 let slugs = directory.applications.map(\.slug)
                     .filter { !directory.roles(of: user, in: $0).isEmpty }
-                object.member("applications", slugs, to: &body)
+                object.add("applications", slugs)
             }
         } else if let token = state.directory?.token(credential.id) {
-            object.member("name", token.name, to: &body)
+            object.add("name", token.name)
         }
-        object.name("expires_at", to: &body)
-        if let expiry = credential.session.flatMap({ state.directory?.expiry(of: $0) }) {
-            JSONWriter.append(RFC3339.text(expiry), to: &body)
-        } else {
-            JSONWriter.appendNull(to: &body)
-        }
-        object.member("permissions", permissions(of: credential.authority, state), to: &body)
+        let expiry = credential.session.flatMap { state.directory?.expiry(of: $0) }
         let mayExport: Bool = (try? EventAccess(credential, to: .completeExport, state)) != nil
-        object.member("may_export_complete", mayExport, to: &body)
         let times: TimeConventions = state.conventions(of: credential.application)
-        object.member("time_zone", times.timeZone, to: &body)
-        if let order = times.dateOrder { object.member("date_order", order.slug, to: &body) }
-        object.close(to: &body)
-        return body
+        object += [
+            "expires_at": expiry.orNull,
+            "permissions": permissions(of: credential.authority, state),
+            "may_export_complete": mayExport, "time_zone": times.timeZone,
+            "date_order": times.dateOrder?.slug,
+        ]
+        return object
     }
 
     private static func permissions(of authority: Authority, _ state: GatewayState) -> [String] {

@@ -13,31 +13,28 @@ enum CarriedLinks {
     /// Users who are named in each group; the others are counted.
     private static let limit: Int = 1_000
 
-    /// Adds `links` as it is with `provider`, which may not be stored yet. Nothing if no link waits.
-    static func addMember(
-        _ provider: IdentityProvider, at now: Timestamp, _ state: GatewayState,
-        _ object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
+    /// `links` as it is with `provider`, which may not be stored yet; nil if no link waits.
+    static func json(_ provider: IdentityProvider, at now: Timestamp, _ state: GatewayState)
+        -> JSONObject?
+    {
         guard
             let directory = state.directory?.after(
                 .directory(.setProvider(provider)), rules: state.logRules, at: now)
-        else { return }
+        else { return nil }
         let until = provider.carriesLinksUntil.flatMap { now < $0 ? $0 : nil }
         let since = until == nil ? nil : provider.carriesLinksSince
         let waiting = directory.linkedUsers.filter { user in
             guard let link = user.link, !directory.keepsOut(user) else { return false }
             return !link.identity.isOf(provider) || since.map { link.signedInAt < $0 } == true
         }
-        guard !waiting.isEmpty else { return }
-        object.name("links", to: &output)
-        var links = JSONObjectWriter(to: &output)
-        if let until { links.member("until", RFC3339.text(until), to: &output) }
-        for isCarried in [true, false] {
+        guard !waiting.isEmpty else { return nil }
+        func names(isCarried: Bool) -> NameList {
             let users = waiting.filter { directory.carriesLink(of: $0, at: now) == isCarried }
-            AccessStatus.append(
-                isCarried ? "carried" : "not_carried", count: users.count,
-                users.prefix(limit).map(\.email).sorted(), &links, to: &output)
+            return NameList(count: users.count, first: users.prefix(limit).map(\.email).sorted())
         }
-        links.close(to: &output)
+        return [
+            "until": until, "carried": names(isCarried: true),
+            "not_carried": names(isCarried: false),
+        ]
     }
 }

@@ -1,4 +1,4 @@
-import JSON
+import Diagnosis
 import Ledger
 import Records
 
@@ -7,11 +7,8 @@ enum KeptRights {
     /// Users who are named; the others are counted.
     private static let limit: Int = 100
 
-    /// Adds `kept_rights`: a line for each of these users who has any, and is linked or could be.
-    static func addMember(
-        of users: [UserRow], in directory: Directory?, _ object: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
+    /// A line for each of these users who has any, and is linked or could be.
+    static func list(of users: [UserRow], in directory: Directory?) -> NameList {
         let keeping = users.filter {
             ($0.link != nil || $0.password != nil) && directory?.keepsOut($0) == false
                 && !rights(of: $0).isEmpty
@@ -21,7 +18,7 @@ enum KeptRights {
             "\(user.email) (\(user.link == nil ? "not linked yet" : "linked")): "
                 + rights(of: user).joined(separator: ", ")
         }
-        AccessStatus.append("kept_rights", count: keeping.count, lines, &object, to: &output)
+        return NameList(count: keeping.count, first: lines)
     }
 
     private static func rights(of user: UserRow) -> [String] {

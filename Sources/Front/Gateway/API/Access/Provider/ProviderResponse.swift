@@ -31,13 +31,10 @@ enum ProviderResponse {
 
     /// The public login options.
     static func login(_ provider: IdentityProvider?) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("configured", provider != nil, to: &body)
-        object.member("label", provider?.label ?? "", to: &body)
-        object.member("passwords", provider?.allowsPasswords ?? true, to: &body)
-        object.close(to: &body)
-        return .json(body)
+        .json([
+            "configured": provider != nil, "label": provider?.label ?? "",
+            "passwords": provider?.allowsPasswords ?? true,
+        ])
     }
 
     /// Without a provider, `redirect_uri` proposes the gateway's --console-url.
@@ -46,53 +43,36 @@ enum ProviderResponse {
         problem: String? = nil,
         report: AccessReport? = nil
     ) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("configured", provider != nil, to: &body)
-        object.member("passwords", provider?.allowsPasswords ?? true, to: &body)
-        object.member("has_key", state.targetSite.key != nil, to: &body)
         let users = state.directory?.passwordUsers ?? []
-        AccessStatus.append(
-            "password_users", count: users.count, users.prefix(addressLimit).map(\.email).sorted(),
-            &object, to: &body)
-        KeptRights.addMember(
-            of: Array(state.directory?.users ?? []), in: state.directory, &object, to: &body)
-        if let problem { object.member("problem", problem, to: &body) }
-        if let address = provider?.redirectURI ?? state.settings.consoleURL {
-            object.member("redirect_uri", address, to: &body)
-        }
-        if let provider {
-            object.member("issuer", provider.issuer, to: &body)
-            object.member("client_id", provider.clientID, to: &body)
-            let isReadable = provider.clientSecret(key: state.targetSite.key) != nil
-            object.member("secret_readable", isReadable, to: &body)
-            object.member("scopes", provider.scopes, to: &body)
-            object.member("claim", provider.claim, to: &body)
-            object.name("mapping", to: &body)
-            append(provider.mapping, to: &body)
-            object.member("record", provider.record.slugs.joined(), to: &body)
-            object.member("session_hours", Int64(provider.sessionHours), to: &body)
-            object.member("label", provider.label, to: &body)
-            object.member("auth_method", provider.authentication.name, to: &body)
-            object.member(
-                "accept_unverified_addresses", provider.acceptsUnverifiedAddresses, to: &body)
-            CarriedLinks.addMember(provider, at: now, state, &object, to: &body)
-        }
-        object.close(to: &body)
-        AccessReportJSON.addMember(report.map { AccessReportJSON.encode($0) }, to: &body)
-        return .json(body)
+        let addresses = users.prefix(addressLimit).map(\.email).sorted()
+        let kept = KeptRights.list(of: Array(state.directory?.users ?? []), in: state.directory)
+        var object: JSONObject = [
+            "configured": provider != nil, "passwords": provider?.allowsPasswords ?? true,
+            "has_key": state.targetSite.key != nil,
+            "password_users": NameList(count: users.count, first: addresses),
+            "kept_rights": kept, "problem": problem,
+            "redirect_uri": provider?.redirectURI ?? state.settings.consoleURL,
+        ]
+        if let provider { object += members(of: provider, at: now, state) }
+        object.add("access_changes", report.map { AccessReportJSON.json($0) })
+        return .json(object)
     }
 
-    private static func append(_ mapping: [RoleMapping], to body: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &body)
-        for row in mapping {
-            array.element(to: &body)
-            var object = JSONObjectWriter(to: &body)
-            object.member("value", row.value, to: &body)
-            object.member("application", row.role.application, to: &body)
-            object.member("role", row.role.role, to: &body)
-            object.close(to: &body)
+    private static func members(
+        of provider: IdentityProvider, at now: Timestamp, _ state: GatewayState
+    ) -> JSONObject {
+        let isReadable = provider.clientSecret(key: state.targetSite.key) != nil
+        let mapping = provider.mapping.map { row -> JSONObject in
+            ["value": row.value, "application": row.role.application, "role": row.role.role]
         }
-        array.close(to: &body)
+        return [
+            "issuer": provider.issuer, "client_id": provider.clientID,
+            "secret_readable": isReadable, "scopes": provider.scopes, "claim": provider.claim,
+            "mapping": mapping, "record": provider.record.slugs.joined() as String,
+            "session_hours": Int(provider.sessionHours), "label": provider.label,
+            "auth_method": provider.authentication.name,
+            "accept_unverified_addresses": provider.acceptsUnverifiedAddresses,
+            "links": CarriedLinks.json(provider, at: now, state),
+        ]
     }
 }

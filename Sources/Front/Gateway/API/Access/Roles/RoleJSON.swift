@@ -14,17 +14,12 @@ enum RoleJSON {
             .optional("access", .words(["viewer", "editor", "administrator"])),
         ]))
 
-    static func append(_ role: RoleRow, _ access: WidenedAccess = .init(), to output: inout [UInt8])
-    {
-        var object = JSONObjectWriter(to: &output)
-        object.member("application", role.application, to: &output)
-        object.member("slug", role.slug, to: &output)
-        object.member("name", role.name, to: &output)
-        object.member("permissions", role.permissions, to: &output)
-        object.member("reach", role.reach.slug, to: &output)
-        if role.isAssignedOnly { object.member("assigned_only", true, to: &output) }
-        if let level = AccessLevel(role) { object.member("access", level.rawValue, to: &output) }
-        access.append(in: &object, to: &output)
-        object.close(to: &output)
+    static func json(_ role: RoleRow, _ access: WidenedAccess = .init()) -> JSONObject {
+        access.added(to: [
+            "application": role.application, "slug": role.slug, "name": role.name,
+            "permissions": role.permissions, "reach": role.reach.slug,
+            "assigned_only": role.isAssignedOnly ? true : nil,
+            "access": AccessLevel(role)?.rawValue,
+        ])
     }
 }

@@ -33,7 +33,7 @@ enum RoleRoutes {
         rows: { reader, state in
             DirectoryScope(of: reader, "roles", state).roles(in: state.directory ?? Directory())
         },
-        append: { role, _, output in RoleJSON.append(role, to: &output) }
+        json: { role, _ in RoleJSON.json(role) }
     ).route("roles", summary: "List roles", row: RoleJSON.schema)
 
     static let update: Route = .init(

@@ -26,15 +26,8 @@ struct RoleSettings {
     }
 
     /// The log keeps the command's name forever, so the event has it too, where a search finds it.
-    var auditDetails: [UInt8] {
-        var details: [UInt8] = []
-        var object = JSONObjectWriter(to: &details)
-        if let permissions {
-            object.member("permissions", permissions.joined(separator: ","), to: &details)
-        }
-        if let name { object.member("name", name, to: &details) }
-        object.close(to: &details)
-        return details
+    var auditDetails: JSONObject {
+        ["permissions": permissions?.joined(separator: ","), "name": name]
     }
 
     private static func readPermissions(

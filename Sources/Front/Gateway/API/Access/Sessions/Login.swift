@@ -1,4 +1,5 @@
 import Crypto
+import JSON
 import Ledger
 import Records
 
@@ -87,7 +88,7 @@ package struct Login: Sendable {
             mayRehash && password.cost == .legacy ? hashes.first { $0.cost == .current } : nil
         let record: [UInt8]? = RecordEncoder.administration(
             action: "sessions/create", subject: id.description,
-            details: AuditRecord.details(["user": user.id.description]), application: application,
+            details: JSONObject(["user": user.id.description]).jsonBytes, application: application,
             writtenBy: Writer.text(id, user: user.id))
         let token: String = TokenText(kind: .session, id: id, secret: entropy.secret).text
         return CommandPlan(

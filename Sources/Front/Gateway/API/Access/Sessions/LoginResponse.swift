@@ -19,14 +19,9 @@ package struct LoginResponse: Sendable {
         let text: [UInt8] = Array(token.utf8)
         if user.records.isEmpty { throw Authorization.missingRecord(session, text: text, state) }
         let credential = Credential(authority, session: session, text: text)
-        var body: [UInt8] = []
-        Envelope.appendSuccess(
+        return Envelope.response(
+            SessionJSON.json(session, text: text, application: "", isFull: view == .full, state),
             message: "Logged in.", views: Views(views, of: credential, state), redirect: redirect,
-            requestID: requestID, to: &body
-        ) { output in
-            output += SessionJSON.object(
-                session, text: text, application: "", isFull: view == .full, state)
-        }
-        return Response(status: 200, contentType: Envelope.contentType, body: body)
+            requestID: requestID)
     }
 }

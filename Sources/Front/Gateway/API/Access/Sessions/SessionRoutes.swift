@@ -1,3 +1,4 @@
+import JSON
 import Ledger
 import Records
 
@@ -26,10 +27,10 @@ enum SessionRoutes {
         let session: SessionRow = try namedSession(&request, state)
         let credential: Credential = request.credential
         let isOwn: Bool = session.id == credential.id
-        let object: [UInt8] = SessionJSON.object(
+        let object = SessionJSON.json(
             session, text: isOwn ? credential.text : [],
             application: isOwn ? credential.application : "", isFull: true, state)
-        return DirectoryPlan.found(request, state) { $0 += object }
+        return DirectoryPlan.found(object, request, state)
     }
 
     static let delete: Route = .init(
@@ -40,7 +41,7 @@ enum SessionRoutes {
         let session: SessionRow = try namedSession(&request, state)
         var command: CommandPlan = DirectoryPlan.command(
             .directory(.deleteSession(session.id)), subject: session.id.description,
-            details: AuditRecord.details(["user": session.user.description]), &request, bytes, state
+            details: ["user": session.user.description], &request, bytes, state
         )
         // The views would show a session that has ended.
         if session.id == request.credential.id { command.views = Views() }
@@ -61,8 +62,8 @@ enum SessionRoutes {
             return RowSelection(
                 (state.directory ?? Directory()).sessionTable, in: seesAll ? nil : own)
         },
-        append: { session, state, output in
-            output += SessionJSON.object(
+        json: { session, state in
+            SessionJSON.json(
                 session, text: [], application: session.application, isFull: false, state)
         }
     ).route("sessions", summary: "List sessions", options: .sessionsSeeOwn, row: SessionJSON.schema)

@@ -64,15 +64,14 @@ struct ProviderClaims: Sendable {
         return source?.flag("email_verified") == true ? .verified : .unstated
     }
 
-    /// Appends all of them as one object.
-    func append(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
+    /// All of them as one object.
+    var json: JSONObject {
+        var object: JSONObject = [:]
         for name in Set(sources.flatMap(\.names)).sorted() {
             guard let value = source(of: name)?.raw(name) else { continue }
-            object.name(name, to: &output)
-            output += value
+            object.add(name, RawJSON(value))
         }
-        object.close(to: &output)
+        return object
     }
 
     /// Whether the mapped claim exists, but has to be fetched elsewhere (Core section 5.6.2).

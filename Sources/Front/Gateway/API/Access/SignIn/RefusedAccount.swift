@@ -10,10 +10,5 @@ struct RefusedAccount: Equatable, Sendable {
     /// A `LinkCode`, if the user with this address has a password.
     var linkCode: String?
 
-    func append(to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("email", email, to: &output)
-        if let linkCode { object.member("link_code", linkCode, to: &output) }
-        object.close(to: &output)
-    }
+    var json: JSONObject { ["email": email, "link_code": linkCode] }
 }

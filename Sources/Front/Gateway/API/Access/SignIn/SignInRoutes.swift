@@ -83,15 +83,8 @@ enum SignInRoutes {
             ("code_challenge_method", "S256"),
         ])
         let endpoint = metadata.authorization.description
-        var body: [UInt8] = []
-        Envelope.appendSuccess(requestID: requestID, to: &body) { output in
-            var object = JSONObjectWriter(to: &output)
-            object.member("state", state, to: &output)
-            object.member("verifier", verifier.text, to: &output)
-            object.member(
-                "url", endpoint + (endpoint.contains("?") ? "&" : "?") + query, to: &output)
-            object.close(to: &output)
-        }
-        return Response(status: 200, contentType: Envelope.contentType, body: body)
+        let url = endpoint + (endpoint.contains("?") ? "&" : "?") + query
+        return Envelope.response(
+            ["state": state, "verifier": verifier.text, "url": url], requestID: requestID)
     }
 }

@@ -64,17 +64,11 @@ struct SignInTest {
     }
 
     func response(_ state: GatewayState) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.name("claims", to: &body)
-        if let claims { claims.append(to: &body) } else { body += "{}".utf8 }
-        object.member("values", claims?.values ?? [], to: &body)
-        object.member("outcome", outcome.rawValue, to: &body)
-        if let user { object.member("user", user.email, to: &body) }
-        if let problem { object.member("problem", problem, to: &body) }
-        KeptRights.addMember(of: user.map { [$0] } ?? [], in: state.directory, &object, to: &body)
-        object.member("roles", roles.map { "\($0.application)/\($0.role)" }, to: &body)
-        object.close(to: &body)
-        return .json(body)
+        let kept = KeptRights.list(of: user.map { [$0] } ?? [], in: state.directory)
+        let (all, values): (JSONObject, [String]) = (claims?.json ?? [:], claims?.values ?? [])
+        return .json([
+            "claims": all, "values": values, "outcome": outcome.rawValue, "user": user?.email,
+            "problem": problem, "kept_rights": kept, "roles": UserJSON.names(roles),
+        ])
     }
 }

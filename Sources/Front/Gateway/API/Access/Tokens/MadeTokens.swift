@@ -33,38 +33,31 @@ enum MadeTokens {
         }
     }
 
-    /// Adds `active_tokens` to the object with which `output` ends, if the command's author may list
-    /// tokens anywhere.
-    static func addMember(for command: CommandPlan, _ state: GatewayState, to output: inout [UInt8])
-    {
+    /// The command's `active_tokens`; nil unless it shows them, and its author may list tokens
+    /// anywhere.
+    static func active(after command: CommandPlan, _ state: GatewayState) -> [JSONObject]? {
         guard case .tokens(let user, let time) = command.reveal, let directory = state.directory,
             let scope = scope(of: command.command.author, state)
-        else { return }
-        output.removeLast()
-        JSONWriter.appendRaw(",\"active_tokens\":", to: &output)
+        else { return nil }
         let rows: [TokenRow] = tokens(of: [user], in: directory).filter {
             scope.sees($0.application) && directory.standing(of: $0.id, at: time) == .usable
         }
-        append(rows, to: &output)
-        output.append(UInt8(ascii: "}"))
+        return rows.map(json)
     }
 
-    /// Adds the own tokens of a removed host as `ended_tokens`, and the working ones that they made as
+    /// The own tokens of a removed host as `ended_tokens`, and the working ones that they made as
     /// `active_tokens`, as far as `author` may list them.
-    static func addMembers(
-        ofHostTokens ids: [TokenID], for author: TokenID, at time: Timestamp, _ state: GatewayState,
-        _ object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
+    static func members(
+        ofHostTokens ids: [TokenID], for author: TokenID, at time: Timestamp, _ state: GatewayState
+    ) -> JSONObject {
         guard !ids.isEmpty, let directory = state.directory, let scope = scope(of: author, state)
-        else { return }
+        else { return [:] }
         let own: [TokenRow] = ids.compactMap(directory.token)
         let made: [TokenRow] = withDescendants(own, in: directory).dropFirst(own.count).filter {
             scope.sees($0.application) && directory.standing(of: $0.id, at: time) == .usable
         }
-        object.name("ended_tokens", to: &output)
-        append(own.filter { scope.sees($0.application) }, to: &output)
-        object.name("active_tokens", to: &output)
-        append(made, to: &output)
+        let ended = own.filter { scope.sees($0.application) }
+        return ["ended_tokens": ended.map(json), "active_tokens": made.map(json)]
     }
 
     /// nil if the author may list tokens nowhere.
@@ -79,18 +72,11 @@ enum MadeTokens {
         }
     }
 
-    private static func append(_ rows: [TokenRow], to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for row in rows {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            object.member("id", row.id.description, to: &output)
-            object.member("name", row.name, to: &output)
-            object.member("kind", row.kind.slug, to: &output)
-            object.member("application", row.application, to: &output)
-            object.close(to: &output)
-        }
-        array.close(to: &output)
+    private static func json(_ row: TokenRow) -> JSONObject {
+        [
+            "id": row.id.description, "name": row.name, "kind": row.kind.slug,
+            "application": row.application,
+        ]
     }
 
     /// The active ones of linked users who are kept out, have no mapped role, or have not signed in for

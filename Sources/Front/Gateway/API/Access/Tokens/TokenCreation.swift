@@ -51,12 +51,11 @@ enum TokenCreation {
             row.reach = kind == .administrator ? .all : reach ?? usual ?? .own
             row.maker = String(decoding: maker.writtenBy, as: UTF8.self)
         }
-        var details: [UInt8] = []
-        TokenJSON.append(row, to: &details)
         let text: String = TokenText(kind: kind, id: id, secret: entropy.secret).text
         return .command(
             DirectoryPlan.command(
-                .createToken(row), subject: "\(id)", details: details, reveal: .token(text),
+                .createToken(row), subject: "\(id)", details: TokenJSON.json(row),
+                reveal: .token(text),
                 &request, bytes, state))
     }
 

@@ -1,9 +1,9 @@
 import JSON
-package import Ledger
-package import Records
+import Ledger
+import Records
 
 /// A token in a response or an administrative event: never its secret, nor the digest of that.
-package enum TokenJSON {
+enum TokenJSON {
     static let schema: Schema = .named(
         "Token",
         .object([
@@ -18,45 +18,30 @@ package enum TokenJSON {
 
     /// The response about a new token. A repeated request has made another `text`, which is not the
     /// token's and is not shown. An administrator's token reaches all.
-    static func appendCreated(
-        _ id: TokenID, kind: TokenKind, text: String?, expiresAt: Timestamp?,
-        to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("id", id.description, to: &output)
-        if let text, text.contains("_\(id)_") { object.member("token", text, to: &output) }
-        if let expiresAt { object.member("expires_at", RFC3339.text(expiresAt), to: &output) }
-        if kind == .administrator { object.member("reach", "all", to: &output) }
-        object.close(to: &output)
+    static func created(
+        _ id: TokenID, kind: TokenKind, text: String?, expiresAt: Timestamp?
+    ) -> JSONObject {
+        let isOwnText = text?.contains("_\(id)_") ?? false
+        return [
+            "id": id.description, "token": isOwnText ? text : nil, "expires_at": expiresAt,
+            "reach": kind == .administrator ? "all" : nil,
+        ]
     }
 
     /// With `directory`, also what has happened since the token was made.
-    package static func append(
-        _ row: TokenRow, in directory: Directory? = nil, to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("id", row.id.description, to: &output)
-        object.member("kind", row.kind.slug, to: &output)
-        object.member("application", row.application, to: &output)
-        object.member("name", row.name, to: &output)
-        object.member("permissions", row.permissions, to: &output)
-        object.member("reach", row.reach.slug, to: &output)
-        if !row.maker.isEmpty { object.member("made_by", row.maker, to: &output) }
-        if row.createdAt != .absent {
-            object.member("created_at", RFC3339.text(row.createdAt), to: &output)
+    static func json(_ row: TokenRow, in directory: Directory? = nil) -> JSONObject {
+        var object: JSONObject = [
+            "id": row.id.description, "kind": row.kind.slug, "application": row.application,
+            "name": row.name, "permissions": row.permissions, "reach": row.reach.slug,
+            "made_by": row.maker.isEmpty ? nil : row.maker,
+            "created_at": row.createdAt == .absent ? nil : row.createdAt,
+            "revoked_at": row.revokedAt, "expires_at": row.expiresAt,
+        ]
+        guard let directory else { return object }
+        object.add("last_used_on", row.lastUsedOn.map(RFC3339.date).orNull)
+        if let maker = directory.maker(behind: row.id), directory.user(maker) == nil {
+            object.add("maker_deleted", true)
         }
-        if let revokedAt = row.revokedAt {
-            object.member("revoked_at", RFC3339.text(revokedAt), to: &output)
-        }
-        if let expiresAt = row.expiresAt {
-            object.member("expires_at", RFC3339.text(expiresAt), to: &output)
-        }
-        if let directory {
-            object.member(lastUsedOn: row.lastUsedOn, to: &output)
-            if let maker = directory.maker(behind: row.id), directory.user(maker) == nil {
-                object.member("maker_deleted", true, to: &output)
-            }
-        }
-        object.close(to: &output)
+        return object
     }
 }

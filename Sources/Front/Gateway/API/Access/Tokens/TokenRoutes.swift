@@ -31,8 +31,7 @@ enum TokenRoutes {
         visible: { reader, state in
             DirectoryScope(of: reader, "tokens", state).tokens(in: state.directory ?? Directory())
         },
-        append: { token, state, output in TokenJSON.append(token, in: state.directory, to: &output)
-        }
+        json: { token, state in TokenJSON.json(token, in: state.directory) }
     ).route("tokens", summary: "List tokens", row: TokenJSON.schema)
 
     static let revoke: Route = .init(

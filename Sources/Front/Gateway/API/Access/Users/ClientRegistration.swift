@@ -1,3 +1,4 @@
+import JSON
 import Ledger
 import Records
 
@@ -21,7 +22,7 @@ enum ClientRegistration {
         change.records = user.records.union(.client)
         var command: CommandPlan = DirectoryPlan.command(
             .directory(.registerClient(change)), subject: user.id.description,
-            details: AuditRecord.details(["records": "client"]), &request, bytes, state)
+            details: ["records": "client"], &request, bytes, state)
         command.owesMail = !isRepeated
         return .command(command)
     }

@@ -1,3 +1,4 @@
+import JSON
 import Ledger
 import Records
 
@@ -90,7 +91,7 @@ struct UserParameters {
     }
 
     /// Names the members that change, and the rights. Personal values stay out of the event.
-    private var auditDetails: [UInt8] {
+    private var auditDetails: JSONObject {
         let roles: [String] = (change.roles ?? []).map { "\($0.application)/\($0.role)" }
         let rights: [String] = (change.records?.slugs ?? []) + roles
         let members: [(name: String, isChanged: Bool)] = [
@@ -104,9 +105,7 @@ struct UserParameters {
             ("password", password != nil), ("sso_subject", change.identity != nil),
         ]
         let changed: [String] = members.filter(\.isChanged).map(\.name)
-        return AuditRecord.details([
-            "changed": changed.joined(separator: ","), "rights": rights.joined(separator: ","),
-        ])
+        return ["changed": changed.joined(separator: ","), "rights": rights.joined(separator: ",")]
     }
 
     /// A password that is to be set.

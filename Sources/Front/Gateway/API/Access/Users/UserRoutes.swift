@@ -61,7 +61,7 @@ enum UserRoutes {
                 ParameterFault(id == nil ? "email" : "id", .unknownID, "no such user")
             ])
         }
-        return DirectoryPlan.found(request, state) { UserJSON.append(found, state, to: &$0) }
+        return DirectoryPlan.found(UserJSON.json(found, state), request, state)
     }
 
     static let index: Route = DirectoryIndex<UserRow>(
@@ -82,7 +82,7 @@ enum UserRoutes {
         visible: { reader, state in
             DirectoryScope(of: reader, "users", state).users(in: state.directory ?? Directory())
         },
-        append: { user, state, output in UserJSON.append(user, state, to: &output) }
+        json: { user, state in UserJSON.json(user, state) }
     ).route("users", summary: "List users", row: UserJSON.schema)
 
     static let update: Route = .init(
