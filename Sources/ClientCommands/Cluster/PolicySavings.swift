@@ -76,7 +76,7 @@ struct PolicySavings {
             return [
                 "policy": policy, "events_gone": sum.gone,
                 "segment_bytes_freed": -sum.segmentChange, "index_and_tree_bytes_freed": derived,
-                "effect": sum.effect.map { RawJSON($0.json) },
+                "effect": sum.effect,
             ]
         }
         let members = status.prefix(status.lastIndex(of: UInt8(ascii: "}")) ?? 0)

@@ -244,12 +244,10 @@ struct RunSummary {
             "segments": UInt64(segments) ?? 0, "events_compacted": compacted,
             "events_erased": erased, "bytes_before": before, "bytes_after": after,
             "events_expired": expired, "events_dropped": policy == "drop-damaged" ? expired : nil,
-            "effect": effect.map { RawJSON($0.json) },
+            "effect": effect,
         ]
         if logged.spared > 0 {
-            object += [
-                "revisions_spared": logged.spared, "waited_for": waitedFor.map { RawJSON($0.json) },
-            ]
+            object += ["revisions_spared": logged.spared, "waited_for": waitedFor]
         }
         object += files.json
         if !reasons.isEmpty { object.add("because", reasons.joined(separator: "; ")) }

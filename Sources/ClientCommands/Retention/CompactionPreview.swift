@@ -190,8 +190,8 @@ struct EstimateSum {
         ]
         object += drop.json
         object += [
-            "effect": effect.map { RawJSON($0.json) }, "readers": readers?.map { RawJSON($0.json) },
-            "waits_for": waitsFor.isEmpty ? nil : waitsFor.map { RawJSON($0.json) },
+            "effect": effect, "readers": readers,
+            "waits_for": waitsFor.isEmpty ? nil : waitsFor,
             "incidents_affected": incidents > 0 ? incidents : nil,
         ]
         return object.jsonText + "\n"

@@ -31,16 +31,11 @@ package struct DroppedEvents: Equatable, Sendable {
     }
 
     /// The members `events_dropped` and `dropped_sequences`.
-    package var json: JSONObject { ["events_dropped": count, "dropped_sequences": sequences] }
-
-    private var sequences: [JSONObject] {
-        ranges.map { ["first": $0.lowerBound.value, "last": $0.upperBound.value] }
-    }
-
-    package func append(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        object.member("events_dropped", count, to: &output)
-        object.name("dropped_sequences", to: &output)
-        sequences.appendJSON(to: &output)
+    package var json: JSONObject {
+        let sequences: [JSONObject] = ranges.map {
+            ["first": $0.lowerBound.value, "last": $0.upperBound.value]
+        }
+        return ["events_dropped": count, "dropped_sequences": sequences]
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {

@@ -73,17 +73,4 @@ extension ExpiryHorizon {
             "in_period": missing.contains(.expired) ? nil : false,
         ]
     }
-
-    /// Appends the member `expired`.
-    package func append(
-        _ missing: MissingEvents = .expired, in object: inout JSONObjectWriter,
-        to output: inout [UInt8]
-    ) {
-        object.name("expired", to: &output)
-        append(missing, to: &output)
-    }
-
-    package func append(_ missing: MissingEvents = .expired, to output: inout [UInt8]) {
-        json(missing).appendJSON(to: &output)
-    }
 }

@@ -54,8 +54,4 @@ extension MissingEvents {
 
     /// The member, unless there is no reason.
     package var json: JSONObject { ["may_lack": isEmpty ? nil : names] }
-
-    package func append(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        if !isEmpty { object.member("may_lack", names, to: &output) }
-    }
 }

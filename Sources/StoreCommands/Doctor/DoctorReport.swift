@@ -90,7 +90,7 @@ struct DoctorReport: Sendable {
         let state = !serves ? "not-serving" : findings.isEmpty ? "well" : "to-do"
         return JSONObject([
             "state": state, "looked_at": lookedAt, "not_seen": unseen, "warnings": warnings,
-            "findings": findings.map { RawJSON($0.json) },
+            "findings": findings,
         ]).jsonLine
     }
 }

@@ -88,7 +88,7 @@ package struct EventPage: Sendable {
         }
         if let horizon {
             JSONWriter.appendRaw("\"expired\":", to: &output)
-            horizon.append(to: &output)
+            horizon.json().appendJSON(to: &output)
             output.append(UInt8(ascii: ","))
         }
         if !missing.isEmpty {
