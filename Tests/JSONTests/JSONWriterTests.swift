@@ -43,7 +43,7 @@ import Testing
             object.name("list", to: &output)
             var array = JSONArrayWriter(to: &output)
             array.element(to: &output)
-            JSONWriter.appendNull(to: &output)
+            JSONWriter.appendRaw("null", to: &output)
             array.element(to: &output)
             JSONWriter.appendRaw("{}", to: &output)
             array.close(to: &output)

@@ -51,10 +51,6 @@ package enum JSONWriter {
         appendRaw(boolean ? "true" : "false", to: &output)
     }
 
-    package static func appendNull(to output: inout [UInt8]) {
-        appendRaw("null", to: &output)
-    }
-
     /// Appends `text` as it is.
     package static func appendRaw(_ text: StaticString, to output: inout [UInt8]) {
         precondition(text.hasPointerRepresentation, "a character is no text")

@@ -1,6 +1,5 @@
 import Bytes
 import HTTPWire
-import JSON
 import Ledger
 import PeerWire
 import Records
