@@ -123,11 +123,8 @@ struct CountsResponse {
             "expired": horizon?.json(missing),
         ]
         data += missing.json
-        var body: [UInt8] = []
-        Envelope.appendSuccess(
-            message: message, views: views, requestID: requestID, to: &body, data: data.appendJSON)
-        return Response(
-            status: 200, contentType: Envelope.contentType, body: body,
+        return Envelope.response(
+            data, message: message, views: views, requestID: requestID,
             isCompressible: !views.hasToken)
     }
 
