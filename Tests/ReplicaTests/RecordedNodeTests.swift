@@ -17,7 +17,7 @@ struct RecordedNodeTests {
     private static let input = FileName.segment(LogIndex(1))
 
     /// All of them, the inputs of a compaction among them.
-    private static func files(
+    static func files(
         of rules: LogRules
     ) throws -> [(name: String, bytes: [UInt8])] {
         let tests = "\(#filePath)".split(separator: "/").dropLast(2).joined(separator: "/")
@@ -28,7 +28,7 @@ struct RecordedNodeTests {
         }
     }
 
-    private static func entries(_ files: [(name: String, bytes: [UInt8])]) throws -> [Entry] {
+    static func entries(_ files: [(name: String, bytes: [UInt8])]) throws -> [Entry] {
         var entries: [Entry] = []
         for (name, bytes) in files
         where name.hasSuffix(".segment") && !name.hasSuffix(".1.segment") {
@@ -69,18 +69,7 @@ struct RecordedNodeTests {
             place: 0, genesis: entries[0], cluster: genesis.clusterID)
         var node = try ScriptedNode(
             on: founded.disk, settings: ReplicaSettings(), cluster: genesis.clusterID)
-        for (previous, entry) in zip(entries, entries.dropFirst()) {
-            // By its clock a node judges whether the time of a compaction can be right.
-            node.now = Instant(
-                nanoseconds: UInt64(entry.header.timestamp.microseconds) * 1_000)
-            let request = AppendRequest(
-                term: entry.header.term, previous: previous.header.position,
-                entries: [
-                    EntryDescriptor(position: entry.header.position, byteCount: entry.bytes.count)
-                ], commit: entry.header.index, readContext: 0)
-            node.receive(.appendRequest(request), entries: [entry], from: 2)
-            try node.write()
-        }
+        for entry in entries.dropFirst() { try node.follow(entry) }
         for (name, bytes) in recorded where name.hasSuffix(".state") || name.hasSuffix(".segment") {
             guard name != Self.input else { continue }
             let written = try #require(node.disk.contents(of: name), "\(name)")

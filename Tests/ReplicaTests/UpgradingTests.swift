@@ -11,7 +11,7 @@ import Testing
 
 /// Nodes and gateways of two releases, and the end of that.
 struct UpgradingTests {
-    private static let older = PeerVersion.v3.rawValue...PeerVersion.v3.rawValue
+    private static let older = 3...LogRules.minimum.spoken.rawValue
     private static let record: [UInt8] = {
         var record: [UInt8] = []
         RecordEncoder.appendAdministration(
@@ -28,16 +28,15 @@ struct UpgradingTests {
             incarnation: Identifier(high: UInt64(node), low: 1), versions: versions)
     }
 
-    /// A leader of a log with the first rules, which hears both others.
+    /// A leader of a log with the previous release's rules, which hears both others.
     private func leader(
-        second: ClosedRange<UInt16> = PeerVersion.spoken,
         third: ClosedRange<UInt16> = PeerVersion.spoken
     ) throws -> ScriptedNode {
-        var node = try ScriptedNode(members: 3, rules: .v1)
+        var node = try ScriptedNode(members: 3, rules: .minimum)
         try node.lead()
+        try node.run(until: \.replica.serves)
         try settle(&node)
-        // Only now: a new leader waits for the clocks of current peers, and these report none.
-        node.replica.greeted(by: hello(2, second))
+        node.replica.greeted(by: hello(2))
         node.replica.greeted(by: hello(3, third))
         return node
     }
@@ -54,7 +53,7 @@ struct UpgradingTests {
         node.ask(1, .raiseRules(record: Self.record))
         node.turn()
         // What keeps the log from it may pass, and is waited for.
-        for _ in 0..<6 where node.replica.rules == .v1 {
+        for _ in 0..<6 where node.replica.rules == .minimum {
             node.pass(100)
             try settle(&node)
         }
@@ -63,7 +62,7 @@ struct UpgradingTests {
 
     private func refusal(_ node: inout ScriptedNode) throws -> String {
         guard case .refused(.olderRelease, let detail) = try finish(&node) else { return "none" }
-        #expect(node.replica.rules == .v1)
+        #expect(node.replica.rules == .minimum)
         return detail
     }
 
@@ -84,7 +83,7 @@ struct UpgradingTests {
         var node = try leader(third: Self.older)
         #expect(try refusal(&node) == "Node 3 runs an older release: upgrade it.")
         node.replica.greeted(by: hello(3))
-        node.replica.clientConnected(ClientID(5), speaking: .v3, &node.current)
+        node.replica.clientConnected(ClientID(5), speaking: LogRules.minimum.spoken, &node.current)
         #expect(try refusal(&node) == "1 gateway runs an older release: upgrade it.")
         node.replica.clientGone(ClientID(5))
         // Node 3 says nothing any more.
@@ -121,7 +120,7 @@ struct UpgradingTests {
             let bytes = try #require(node.disk.contents(of: FileName.state(seal)))
             return bytes.span.littleEndian(at: 8)
         }
-        #expect(try newestFormat() == StateFormat.mail.rawValue)
+        #expect(try newestFormat() == StateFormat.current.rawValue - 1)
         _ = try finish(&node)
         #expect(try newestFormat() == StateFormat.current.rawValue)
         let again = try ScriptedNode(on: node.disk, settings: node.settings)
@@ -144,21 +143,6 @@ struct UpgradingTests {
         } catch {
             #expect("\(error)".contains("a later release wrote it"))
         }
-    }
-
-    @Test func `frames have what their receiver's version has`() throws {
-        func lengths(_ second: ClosedRange<UInt16>) throws -> [Int] {
-            var node = try leader(second: second, third: Self.older)
-            node.sent = []
-            node.pass(2_000)
-            node.replica.measured(free: 9, total: 10, &node.current)
-            node.turn()
-            return node.sent.filter { $0.bytes[4] == FrameKind.nodeHealth.rawValue }.map {
-                $0.bytes.count - Frame.headerByteCount
-            }
-        }
-        #expect(try lengths(PeerVersion.spoken) == [32, 24])
-        #expect(try lengths(Self.older) == [24, 24])
     }
 
     @Test func `a clock that differs from the middle of all is told`() throws {
