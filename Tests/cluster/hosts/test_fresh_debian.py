@@ -6,6 +6,7 @@ import pytest
 from support.booted import CLIENT, Network
 from support.guides import guide, replaced
 from support.harness import until
+from support.releases import PREVIOUS
 from support.three_hosts import ADDRESSES, ADMINISTRATOR, DB1, DB2, DB3, DESK, HOSTS, booted_site
 
 READY = "curl --fail --silent http://127.0.0.1:7400/health/ready"
@@ -30,12 +31,12 @@ def balancer_step(words):
 class TestThreeHosts:
     @pytest.fixture(scope="class")
     @classmethod
-    def site(cls, scratch, base_system, packages, upgraded_release):
-        with booted_site(base_system, scratch, packages.released_deb(upgraded_release)) as site:
+    def site(cls, scratch, base_system, packages):
+        with booted_site(base_system, scratch, packages.released_deb(PREVIOUS.version)) as site:
             yield site
 
-    def test_setup_of_an_earlier_release_makes_a_cluster(self, site, upgraded_release):
-        assert site.run("daybook version").startswith(f"daybook {upgraded_release}")
+    def test_setup_of_the_previous_release_makes_a_cluster(self, site):
+        assert site.run("daybook version").startswith(f"daybook {PREVIOUS.version}")
         # The README's service stays enabled on this host.
         site.run("systemctl enable --now daybook-serve; systemctl stop daybook-serve", DB1)
         site.run("mv /var/lib/daybook/node unused", DB1)

@@ -1,15 +1,13 @@
-"""A cluster from release 0.5.0's `host join` is upgraded by the guide, while a client posts."""
+"""A cluster from release 0.5.0's `host join` is upgraded by the guide."""
 
 import shutil
 import ssl
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from support.booted import CLIENT, DEADLINE_SECONDS, Network
 from support.client_site import DATA, SETTINGS, ClientSite
-from support.guides import guide, replaced
+from support.guides import guide
 from support.harness import require, until
 from support.invited_hosts import NAMES, SHARED_NAME
 from support.machine import finished
@@ -39,25 +37,14 @@ def lifetime_days(host):
     return (end - start) / 86_400
 
 
-def upgrade_under_load(site, package):
-    stopping, posted = threading.Event(), []
-
-    def post():
-        while not stopping.wait(0.1):
-            posted.append(site.post("--retry-all-errors"))
-
-    with ThreadPoolExecutor(1) as pool:
-        client = pool.submit(post)
-        try:
-            for node in (3, 2, 1):
-                host = site.hosts[node - 1]
-                shutil.copy(package, host.home)
-                host.run(replaced(guide("--can-stop", "upgrading"), {"--can-stop 2": f"--can-stop {node}"}))
-        finally:
-            stopping.set()
-        client.result()
-    events = site.hosts[0].until_done("daybook replay")
-    assert posted and all(f'"{name}"' in events for name in posted)
+def upgrade(site, package):
+    posted = site.post("--retry-all-errors")
+    for host in site.hosts:
+        shutil.copy(package, host.home)
+        host.run(guide("systemctl stop", "upgrading"))
+    for host in site.hosts:
+        host.run(guide("systemctl start", "upgrading"))
+    assert f'"{posted}"' in site.hosts[0].until_done("daybook replay")
 
 
 @pytest.mark.long_only
@@ -80,7 +67,7 @@ def test_clients_change_nothing_and_every_message_is_true(tmp_path, base_system,
         authority = site.own_authority.read_text()
         assert lifetime_days(third) > 825
 
-        upgrade_under_load(site, packages.deb)
+        upgrade(site, packages.deb)
         assert lifetime_days(third) < 825
         assert {host.run(f"cat {DATA}/tls/ca.pem") for host in site.hosts} == {authority}
         site.until_whole("failing" if kind == "mixed" else "usable")

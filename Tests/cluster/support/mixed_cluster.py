@@ -1,33 +1,32 @@
-"""A cluster whose members change between a release and the new program."""
+"""A cluster whose members change between the previous release and the new program."""
 
 import contextlib
 import hashlib
 import re
+import shutil
 import signal
 
 from support import releases
-from support.cluster import FULL_TOKEN, SMALL_SEGMENTS, TIMEOUT, Cluster
+from support.cluster import FULL_TOKEN, GATEWAY, SMALL_SEGMENTS, TIMEOUT, Cluster
 from support.harness import BINARY, until
+from support.members import add_node, promote
 from support.stored_files import plain_bytes
+from support.stores import unpack_store
 
 NODES = (1, 2, 3)
 OLD, NEW = "old", "new"
 # Refusals of a transfer that pass by themselves.
 TRANSIENT = "under-way|member-unreachable|member-lags|transfer-abandoned|not-ready"
-# The rules of release 0.2.0, with subscriptions and proofs.
-PROOF_RULES = 3
 
 
 class Mixed(Cluster):
     """Nodes, a gateway and commands, each of the release `origin` or of the new one."""
 
-    def __init__(self, directory, origin):
-        self.origin = origin
+    def __init__(self, directory, origin=releases.PREVIOUS):
         self.programs = {OLD: releases.program(origin), NEW: BINARY}
-        signing = ("--checkpoint-every-s", "1") if origin.rules >= PROOF_RULES else ()
         super().__init__(
             directory,
-            flags=(*SMALL_SEGMENTS, *signing),
+            flags=(*SMALL_SEGMENTS, "--checkpoint-every-s", "1"),
             election_ms=400,
             token_flags=FULL_TOKEN,
             binary=self.programs[OLD],
@@ -54,15 +53,15 @@ class Mixed(Cluster):
         self.restart(member)
 
     def until_can_stop(self, node):
-        """Waits as the guide does. A leader hands over first: older nodes do not report their links."""
+        """Waits as the guide does."""
 
         def can_stop():
-            done = self.run("doctor", "--can-stop", str(node), "--json", code=None)
-            if "link-unknown" in done.stdout:
-                self.run("transfer", str(next(other for other in NODES if other != node)), code=None)
-            return done.returncode == 0
+            return self.run("doctor", "--can-stop", str(node), code=None).returncode == 0
 
         until(can_stop, TIMEOUT, f"node {node} can be stopped", 0.2)
+
+    def rules(self):
+        return self.status()["upgrade"]["rules"]
 
     def finish(self, code=0):
         return self.run("upgrade", "finish", code=code).output
@@ -125,6 +124,36 @@ class Mixed(Cluster):
 
     def log_key(self):
         return self.request("GET", "/tlog/vkey").body.decode().strip()
+
+
+class GrownStore(Mixed):
+    """The recorded store of the release `store` on three nodes of the previous release, which keeps its rules."""
+
+    def __init__(self, directory, store):
+        super().__init__(directory)
+        self.store = store
+
+    def create(self):
+        unpack_store(self.store.recording, self.directory)
+        served = self.directory / "data"
+        (served / "node").rename(self.data(1))
+        for path in served.iterdir():
+            shutil.move(path, self.directory)
+        self.admin_token = self.admin_token_file.read_text().strip()
+        self.gateway_flags += ["--nodes", f"1={self.address(1)}"]
+        self.founders = [1]
+        self.start_all()
+        self.run("member", "move", "1", "--address", self.address(1))
+        for node in NODES[1:]:
+            add_node(self, node)
+            promote(self, node)
+        self.founders = list(NODES)
+        self.gateway_flags[-1] = ",".join(f"{node}={self.address(node)}" for node in NODES)
+        self.restart(GATEWAY)
+        self.run("token", "create", *self.token_flags, "--out", self.token_file)
+        self.token = self.token_file.read_text().strip()
+        self.until_equal()
+        assert self.rules() == self.store.rules
 
 
 def assert_understood(process):

@@ -19,6 +19,10 @@ def read_rows(path: Path) -> list[Json]:
         return [json.loads(line) for line in file]
 
 
+def unpack_store(release: Path, directory: Path) -> None:
+    subprocess.run(["tar", "--no-same-owner", "-xf", release / "store.tar.xz", "-C", directory], check=True)
+
+
 class RecordedStore(Cluster):
     """`daybook serve` on a `Release.recording`, which is unpacked into `directory` before the first start."""
 
@@ -27,9 +31,7 @@ class RecordedStore(Cluster):
         sinks = ("--sink-secrets", str(self.sink_secrets), "--sink-allow", "127.0.0.1")
         super().__init__(directory, serve=True, gateway_flags=sinks, **options)
         self.sink_secrets.mkdir(mode=0o700)
-        subprocess.run(
-            ["tar", "--no-same-owner", "-xf", release / "store.tar.xz", "-C", directory], check=True
-        )
+        unpack_store(release, directory)
         self.token_file = directory / "app.token"
         self.admin_token, self.token = self.read("data/admin-token"), self.read("app.token")
 
@@ -38,3 +40,8 @@ class RecordedStore(Cluster):
 
     def read(self, name: str) -> str:
         return (self.directory / name).read_text(encoding="utf-8").strip()
+
+
+def is_recording_removals(cluster: Cluster) -> bool:
+    """Whether the nodes still record what was removed under rules without removal records."""
+    return "recording earlier removals" in cluster.run("status", code=None).stdout

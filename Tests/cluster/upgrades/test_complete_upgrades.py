@@ -7,6 +7,7 @@ import shutil
 import pytest
 from support.outputs import download
 from support.releases import BY_VERSION, RELEASES
+from support.rotation import sample_marks
 from support.stores import RecordedStore
 from support.tar_exports import causes, expect_strict, labels
 from support.wire import event
@@ -61,16 +62,11 @@ def store(request, start_cluster):
 
 
 class UnrecordedRemovals:
-    def test_a_complete_export_is_refused_until_finish(self, store):
-        response = store.ask("GET", "/v1/export?format=tar&complete=true")
-        assert response.status == 400, response.body
-        assert b"daybook upgrade finish" in response.body
-
-    def test_earlier_removals_are_recorded_by_the_upgrade(self, store):
-        store.run("upgrade", "finish")
+    def test_earlier_removals_are_recorded_after_the_raise(self, store):
         path = store.export("upgraded.tar")
         assert set(labels(path).values()) == {"compacted", "erased"}
         assert causes(path) == {"before-upgrade"}
+        store.run("upgrade", "finish")
 
 
 class RecordedRemovals:
@@ -86,6 +82,10 @@ class RecordedRemovals:
 
 
 class LaterRemovals:
+    def __init_subclass__(cls):
+        if hasattr(cls, "version"):
+            cls.pytestmark = sample_marks(BY_VERSION[cls.version])
+
     def test_later_removals_are_accounted_for(self, store):
         expected = store.remove_more()
         found = labels(store.export("later.tar"))

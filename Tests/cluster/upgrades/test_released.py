@@ -1,6 +1,6 @@
-"""What each release stored opens whole, and what it offered is still there.
+"""What each release stored opens whole, and what the previous one offered is still there.
 
-Stores are checked as they were written, after `upgrade finish`, and after a restart.
+Stores are checked after their first start, which raises old rules, after `upgrade finish`, and after a restart.
 """
 
 import contextlib
@@ -15,14 +15,15 @@ from support import outputs, promises, sink_payloads
 from support.cluster import TIMEOUT
 from support.harness import until
 from support.program import daybook
-from support.releases import BY_VERSION, RELEASES
+from support.releases import BY_VERSION, PREVIOUS, RELEASES
 from support.removal_records import ACTION as REMOVAL_ACTION
+from support.rotation import sample_marks
 from support.stored_files import is_compressed, plain_bytes
 from support.stores import APPLICATION, EMAIL, RecordedStore, read_rows
 from support.tools import run_tool
 from support.wire import ask, sensitive
 
-STAGES = WRITTEN, FINISHED, RESTARTED = "as_written", "finished", "restarted"
+STAGES = STARTED, FINISHED, RESTARTED = "started", "finished", "restarted"
 SHOWN_DIFFERENCES = 5
 # Hexadecimal digits of a hash in a tile.
 HASH_DIGITS = 64
@@ -69,7 +70,7 @@ class ReleasedStore(RecordedStore):
         until(lambda: self.index_formats() == {2}, TIMEOUT, "all index tables are short", 0.1)
 
     def advance_to(self, stage):
-        if stage != WRITTEN:
+        if stage != STARTED:
             self.finish_upgrade()
         if stage == RESTARTED:
             self.until_compressed()
@@ -114,13 +115,14 @@ def between(first, before=None):
 
 
 def each_release(since="0.1.0"):
-    return pytest.mark.parametrize("release", between(since), ids=lambda release: release.version)
+    cases = [pytest.param(release, id=release.version, marks=sample_marks(release)) for release in between(since)]
+    return pytest.mark.parametrize("release", cases)
 
 
 def each_store(*stages, since="0.1.0", before=None):
     """Runs a test on the stores of these releases, by default at every stage."""
     cases = [
-        pytest.param((release, stage), id=f"{release.version}-{stage}")
+        pytest.param((release, stage), id=f"{release.version}-{stage}", marks=sample_marks(release))
         for release in between(since, before)
         for stage in stages or STAGES
     ]
@@ -165,16 +167,15 @@ def test_proofs_that_were_handed_out_verify(unpacked):
 # Interfaces
 
 
-@each_release()
-def test_every_command_has_its_flags(release):
+def test_every_command_has_its_flags():
     def help_now(command):
         return daybook(*command.split(), "--help").stdout
 
-    recorded = (release.recording / "help.txt").read_text(encoding="utf-8")
+    recorded = (PREVIOUS.recording / "help.txt").read_text(encoding="utf-8")
     assert list(promises.missing_flags(recorded, help_now)) == []
 
 
-@each_store(WRITTEN)
+@each_store(STARTED, since=PREVIOUS.version)
 def test_every_route_has_its_parameters_responses_and_members(store):
     now = ask(store.port, "GET", "/openapi.json").json
     assert list(promises.missing_operations(store.recorded_json("openapi.json"), now)) == []
@@ -357,27 +358,10 @@ def test_sinks_of_every_kind_send_the_same_payloads(store):
 # The upgrade
 
 
-@each_store(WRITTEN, before="0.3.0")
-def test_nothing_is_compressed_before_finish(store):
-    assert [path.name for path in store.archived if is_compressed(path)] == []
-
-
-@each_store(WRITTEN, before="0.3.0")
-def test_no_column_file_is_written_before_finish(store):
-    assert list(store.data().rglob("*.columns")) == []
-
-
-@each_store(WRITTEN, before="0.5.0")
-def test_no_short_index_table_is_written_before_finish(store):
-    assert store.index_formats() == {1}
-
-
-@each_store(WRITTEN, before="0.4.0")
-def test_no_ping_key_is_made_before_finish(store):
-    response = store.ask(
-        "POST", "/api/v1/tokens/create", {"kind": "ping", "application": APPLICATION, "name": "a"}
-    )
-    assert (response.status, "upgrade finish" in response.json["message"]) == (503, True)
+@each_store(STARTED, before="0.7.0")
+def test_compactions_from_before_the_raise_are_listed_without_figures(store):
+    runs = store.run("compaction", "list", "--json").json["runs"]
+    assert runs and {run["revisions_removed"] for run in runs} == {None}
 
 
 @each_store(FINISHED)
@@ -385,14 +369,14 @@ def test_the_log_has_the_newest_rules(store):
     assert store.finished["rules"] == daybook("version", "--json").json["rules"]
 
 
-@each_store(FINISHED)
+@each_store(STARTED)
 def test_the_segments_are_compressed_and_hold_the_same_bytes(store):
     assert len(store.archived) > 1
     store.until_compressed()
     assert [path.name for path, before in store.archived.items() if plain_bytes(path) != before] == []
 
 
-@each_store(FINISHED)
+@each_store(STARTED)
 def test_the_segments_get_their_columns(store):
     store.until_columns()
     lacking = [path for path in store.archived if not list(path.parent.glob(f"{path.name[:20]}.*.columns"))]

@@ -8,8 +8,9 @@ from support.cluster import TIMEOUT
 from support.harness import BINARY, until
 from support.mixed_cluster import NEW, NODES, OLD, Mixed
 from support.releases import PREVIOUS, RELEASES, program
+from support.rotation import sample_marks
 from support.stored_files import is_compressed
-from support.stores import RecordedStore
+from support.stores import RecordedStore, is_recording_removals
 from support.wire import event
 
 TARGETS = (
@@ -40,18 +41,22 @@ def outputs(store, end):
     return found
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.version)
+@pytest.mark.parametrize("release", [pytest.param(one, id=one.version, marks=sample_marks(one)) for one in RELEASES])
 def test_a_recorded_store_gives_the_same_rows(scratch, release):
-    found = []
-    for name, binary in ((OLD, program(PREVIOUS)), (NEW, BINARY)):
-        with RecordedStore(scratch / name, release.recording, binary=binary) as store:
-            found.append(outputs(store, store.replay("newest=1")[0]["sequence"] + 1))
-    old, new = found
+    with RecordedStore(scratch, release.recording, binary=program(PREVIOUS)) as store:
+        end = store.replay("newest=1")[0]["sequence"] + 1
+        # The rules decide some outputs, and the new program would raise them.
+        store.run("upgrade", "finish")
+        until(lambda: not is_recording_removals(store), TIMEOUT, "earlier removals are recorded")
+        old = outputs(store, end)
+        store.binary = BINARY
+        store.restart()
+        new = outputs(store, end)
     assert [name for name in old | new if old.get(name) != new.get(name)] == []
 
 
 def test_a_cluster_of_both_releases_compacts_to_equal_files(scratch):
-    with Mixed(scratch, PREVIOUS) as cluster:
+    with Mixed(scratch) as cluster:
         cluster.flags += ["--uncompressed-segments", "0"]
         cluster.change(1, NEW)
         for step in range(6):

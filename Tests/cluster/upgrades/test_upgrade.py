@@ -1,32 +1,20 @@
-"""Three nodes and a gateway of a release are upgraded one by one under load, with kills and a way back,
-until the upgrade is finished and that release is refused.
+"""Three nodes and a gateway of the previous release are upgraded one by one under load, with kills and a way
+back, until the upgrade is finished and that release is refused.
 
-`pytest -k from_0_7_0` selects the upgrade from one release.
+test_raising.py has the clusters whose rules are older.
 """
 
+import functools
 import signal
 
 import pytest
-from support import releases
 from support.cluster import GATEWAY, TIMEOUT
 from support.harness import BINARY, until
 from support.load import Load, account_for
 from support.members import members
-from support.mixed_cluster import NEW, NODES, OLD, PROOF_RULES, Mixed, assert_understood
+from support.mixed_cluster import NEW, NODES, OLD, Mixed, assert_understood
 from support.program import HANG_SECONDS, daybook
-
-# What came with release 0.2.0: the protocol for more conditions.
-CONDITIONS_PROTOCOL = 5
-# What came with release 0.3.0: queries, complete exports, counts of removals and whole dry runs.
-QUERY_PROTOCOL = 6
-WRITTEN_BY_PROTOCOL = TOKEN_RESET_PROTOCOL = 8
-QUERYING_COMMANDS = (
-    ("search", "--query", "a"),
-    ("report", "--query", "a"),
-    ("replay", "--query", "a", "--wait", "0"),
-    ("replay", "--filter", "outcome:failed", "--follow", "--newest", "0", "--wait", "0"),
-    ("export", "--query", "a", "--wait", "0"),
-)
+from support.releases import PREVIOUS, program
 
 
 def newest(name):
@@ -34,12 +22,12 @@ def newest(name):
     return daybook("version", "--json").json[name]
 
 
-def protocol_refusal(cluster):
-    return f"protocol version {cluster.origin.protocol}, and the others need {newest('protocol')}"
+def protocol_refusal():
+    return f"protocol version {PREVIOUS.protocol}, and the others need {newest('protocol')}"
 
 
 def run_search(cluster, *arguments):
-    """Asks again after the gateway's deadline: earlier releases are built unoptimized, and read slowly."""
+    """Asks again after the gateway's deadline: the previous release is built unoptimized, and reads slowly."""
 
     def answered():
         done = cluster.run("search", *arguments, code=None)
@@ -63,19 +51,11 @@ def check_searches(cluster, meanwhile=lambda: None):
     for order, (first, after) in pages.items():
         second, _ = search(cluster, "--sort", order, "--after", after)
         assert first + second == log[:40], f"two pages by {order}"
-    # Release 0.1.0 does not have this condition.
-    done = run_search(cluster, "--count", "--filter", "recorded_since:2020-01-01")
-    if cluster.release(cluster.leader()) == NEW or cluster.origin.protocol >= CONDITIONS_PROTOCOL:
-        assert done.returncode == 0, done.stderr
-        assert int(done.stdout) >= len(log)
-    else:
-        assert "runs an older release" in done.stderr
+    assert int(run_search(cluster, "--count", "--filter", "recorded_since:2020-01-01").stdout) >= len(log)
 
 
 def check_features(cluster, load):
-    """What needs rules 3 works in every mix: a subscription continues, and new events get proofs."""
-    if cluster.origin.rules < PROOF_RULES:
-        return
+    """A subscription continues in every mix, and new events get proofs."""
     cluster.request("POST", "/v1/subscriptions", {"name": "reader", "from": 0})
     lease = f"&lease={cluster.lease}" if cluster.lease else ""
     page = cluster.request("GET", f"/v1/subscriptions/reader/events?limit=5{lease}").json
@@ -89,87 +69,30 @@ def check_features(cluster, load):
     proof = cluster.directory / "event.tlog-proof"
     proof.write_bytes(cluster.request("GET", f"/tlog/proof?sequence={load.acknowledged[-1].sequence}").body)
     key = cluster.log_key()
-    for program in cluster.programs.values():
-        daybook("verify", proof, "--key", key, binary=program)
+    for binary in cluster.programs.values():
+        daybook("verify", proof, "--key", key, binary=binary)
 
 
-def check_stores_long_filters(cluster):
-    """Nodes of release 0.2.0 apply and store filters that are longer than their own gateways accept."""
-    for name, is_found in (("file_name", False), ("not_file_name", True)):
-        filters = {"filters": [f"{name}:{'f' * 1024}"]}
-        found = cluster.request("POST", "/api/v1/audit_events_fmp/index", filters).json["data"]["results"]
-        assert bool(found) == is_found, f"whether a long {name} finds events"
-    cluster.request("POST", "/v1/subscriptions", {"name": "long", "from": 0, **filters})
-
-
-def check_serves_long_filters(cluster):
-    """An older gateway serves the subscription that `check_stores_long_filters` made."""
-    assert cluster.request("GET", "/v1/subscriptions/long/events?limit=5").json["events"]
-    cluster.request("DELETE", "/v1/subscriptions/long")
-
-
-def dry_run_warns(cluster):
-    """Whether a dry run says that the leader leaves out the open segment."""
-    done = cluster.run("compact", "--dry-run", code=None)
-    return done.returncode == 0 and "leaves out the open segment" in done.stderr
-
-
-def check_export(cluster, is_counted):
-    """An export has its rows. If the leader or the gateway cannot count removals, it says so."""
-    done = cluster.run("export", "--format", "ndjson", "--until", "50")
-    *rows, last = done.rows
-    assert [row["sequence"] for row in rows] == [row["sequence"] for row in cluster.replay("until=50")]
-    assert ("did not count removed revisions" not in done.stderr) == is_counted, done.stderr
-    assert ("left_out" in last["export"]) == is_counted, last
-
-
-def check_refuses_newer_reads(cluster, export_reason, query_reason):
-    """No command takes the events of a server that ignores its query for matches."""
-    path = cluster.directory / "complete.tar"
-    assert export_reason in cluster.run("export", "--complete", "--out", path, code=1).stderr
-    assert not path.exists()
-    for words in QUERYING_COMMANDS:
-        done = cluster.run(*words, code=None)
-        assert done.returncode and query_reason in done.stderr and not done.stdout, f"{words}: {done.output}"
-    check_export(cluster, is_counted=False)
-
-
-def check_nodes_refuse_written_by(cluster):
-    if cluster.origin.protocol not in range(QUERY_PROTOCOL, WRITTEN_BY_PROTOCOL):
-        return
-    for response in (
-        cluster.ask("GET", f"/v1/events?written_by={'0' * 16}"),
-        cluster.ask("POST", "/api/v1/audit_events_fmp/counts", {"written_by": "0" * 16}),
-    ):
-        assert response.status == 503 and b"older release" in response.body
-
-
-def check_refuses_written_by(cluster):
-    if cluster.origin.protocol not in range(QUERY_PROTOCOL, WRITTEN_BY_PROTOCOL):
-        return
-    for words in (("search",), ("report",), ("replay",), ("export", "--format", "ndjson")):
-        done = cluster.run(*words, "--written-by", "0" * 16, code=None)
-        assert done.returncode and "older release" in done.stderr and not done.stdout, f"{words}: {done.output}"
-
-
-def check_serves_newer_reads(cluster):
-    """What release 0.3.0 added works in every mix with it."""
+def check_reads(cluster):
+    """Exports, queries and dry runs work in every mix."""
     path = cluster.directory / "complete.tar"
     cluster.run("export", "--complete", "--until", "50", "--out", path)
     key = cluster.log_key()
-    for program in cluster.programs.values():
-        daybook("verify", path, "--key", key, "--strict", binary=program)
+    for binary in cluster.programs.values():
+        daybook("verify", path, "--key", key, "--strict", binary=binary)
     path.unlink()
     log = cluster.replay("until=50")
     assert cluster.run("replay", "--until", "50", "--query", "script:Nightly").rows == log
     assert cluster.run("replay", "--until", "50", "--query", "script:Other").rows == []
-    assert "leaves out the open segment" not in cluster.run("compact", "--dry-run").stderr
-    check_export(cluster, is_counted=True)
+    cluster.run("compact", "--dry-run")
+    *rows, last = cluster.run("export", "--format", "ndjson", "--until", "50").rows
+    assert [row["sequence"] for row in rows] == [row["sequence"] for row in log]
+    assert "left_out" in last["export"]
 
 
 @pytest.fixture(scope="class")
-def cluster(request, start_cluster):
-    return start_cluster(Mixed, origin=releases.BY_VERSION[request.cls.version])
+def cluster(start_cluster):
+    return start_cluster(Mixed)
 
 
 @pytest.fixture(scope="class")
@@ -178,7 +101,7 @@ def load(cluster):
         yield clients
 
 
-class RollingUpgrade:
+class TestRollingUpgrade:
     def test_the_old_release_serves_on_its_own(self, cluster, load):
         load.until_more(100)
         check_features(cluster, load)
@@ -187,15 +110,7 @@ class RollingUpgrade:
         cluster.change(GATEWAY, NEW)
         cluster.binaries["cli"] = BINARY
         load.until_more(200)
-        check_nodes_refuse_written_by(cluster)
-        if cluster.origin.protocol >= QUERY_PROTOCOL:
-            check_serves_newer_reads(cluster)
-        else:
-            until(lambda: dry_run_warns(cluster), TIMEOUT, "a dry run warns of the older leader", 0.2)
-            unknown_query = "runs an older release, which does not know this query"
-            check_refuses_newer_reads(cluster, "daybook upgrade finish", unknown_query)
-        if cluster.origin.rules >= PROOF_RULES:
-            check_stores_long_filters(cluster)
+        check_reads(cluster)
         check_searches(cluster)
         check_features(cluster, load)
 
@@ -224,14 +139,7 @@ class RollingUpgrade:
         load.until_more(200)
         found, _ = search(cluster, "--after", after)
         assert len(found) == 20
-        check_refuses_written_by(cluster)
-        if cluster.origin.protocol >= QUERY_PROTOCOL:
-            check_serves_newer_reads(cluster)
-        elif cluster.origin.rules >= PROOF_RULES:
-            reason = "the gateway runs an older release"
-            check_refuses_newer_reads(cluster, reason, reason)
-        if cluster.origin.rules >= PROOF_RULES:
-            check_serves_long_filters(cluster)
+        check_reads(cluster)
         cluster.until_can_stop(cluster.follower())
         check_features(cluster, load)
         cluster.change(GATEWAY, NEW)
@@ -244,19 +152,16 @@ class RollingUpgrade:
         check_features(cluster, load)
         cluster.until_same_files()
 
-    def test_a_token_reset_needs_a_leader_that_knows_it_and_old_nodes_apply_it(self, cluster):
+    def test_a_leader_of_either_release_resets_a_token(self, cluster):
         reset = ("token", "reset", "--data", cluster.data(cluster.nodes_of(NEW)[0]), "--wait", "2")
 
         def attempt(release):
             cluster.lead(release)
-            return cluster.offline(*reset, code=None)
+            return cluster.offline(*reset, code=None).stdout.strip()
 
-        token = until(lambda: attempt(NEW).stdout.strip(), TIMEOUT, "a new leader makes the token")
-        if cluster.origin.protocol < TOKEN_RESET_PROTOCOL:
-            until(lambda: "older release" in attempt(OLD).stderr, TIMEOUT, "the old leader is named")
-        else:
-            token = until(lambda: attempt(OLD).stdout.strip(), TIMEOUT, "the old leader makes a token")
-        cluster.run("token", "create", "--kind", "admin", token=token)
+        for release in (NEW, OLD):
+            token = until(functools.partial(attempt, release), TIMEOUT, f"the {release} leader makes a token")
+            cluster.run("token", "create", "--kind", "admin", token=token)
 
     def test_a_node_goes_back_to_the_old_release_on_its_files(self, cluster, load):
         cluster.change(cluster.nodes_of(NEW)[0], OLD, signal.SIGKILL)
@@ -272,7 +177,7 @@ class RollingUpgrade:
         cluster.until_same_files()
 
     def test_the_log_keeps_its_rules_and_an_old_gateway_delays_finish(self, cluster, load):
-        assert cluster.status()["upgrade"]["rules"] == cluster.origin.rules
+        assert cluster.rules() == PREVIOUS.rules
         cluster.change(GATEWAY, OLD)
         try:
             load.until_more(100)
@@ -301,7 +206,7 @@ class RollingUpgrade:
         cluster.until_same_files()
 
     def test_an_old_node_is_refused_after_finish(self, cluster, load):
-        node, reason = cluster.follower(), protocol_refusal(cluster)
+        node, reason = cluster.follower(), protocol_refusal()
         cluster.stop(node)
         cluster.binaries[node] = cluster.programs[OLD]
         old = cluster.start(node)
@@ -312,7 +217,7 @@ class RollingUpgrade:
         load.until_more(200)
 
     def test_an_old_gateway_is_refused_after_finish(self, cluster):
-        reason = protocol_refusal(cluster)
+        reason = protocol_refusal()
         old = cluster.start("b")
         until(lambda: reason in old.said(), TIMEOUT, "the gateway is refused")
         cluster.stop("b")
@@ -327,61 +232,16 @@ class RollingUpgrade:
         print(f"{len(load.acknowledged)} events, {load.retries} posted again")
 
 
-class TestFrom_0_7_0(RollingUpgrade):
-    version = "0.7.0"
-
-
-@pytest.mark.long_only
-class TestFrom_0_6_0(RollingUpgrade):
-    version = "0.6.0"
-
-
-@pytest.mark.long_only
-class TestFrom_0_5_0(RollingUpgrade):
-    version = "0.5.0"
-
-
-@pytest.mark.long_only
-class TestFrom_0_4_0(RollingUpgrade):
-    version = "0.4.0"
-
-
-@pytest.mark.long_only
-class TestFrom_0_3_0(RollingUpgrade):
-    version = "0.3.0"
-
-
-@pytest.mark.long_only
-class TestFrom_0_2_0(RollingUpgrade):
-    version = "0.2.0"
-
-
-@pytest.mark.long_only
-class TestFrom_0_1_0(RollingUpgrade):
-    version = "0.1.0"
-
-
-ORIGINS = [
-    pytest.param(steps.version, id=steps.__name__[4:].lower(), marks=getattr(steps, "pytestmark", ()))
-    for steps in RollingUpgrade.__subclasses__()
-]
-
-
-def test_every_release_is_upgraded():
-    assert {steps.version for steps in RollingUpgrade.__subclasses__()} == set(releases.BY_VERSION)
-
-
-@pytest.mark.parametrize("version", ORIGINS)
-def test_serve_is_upgraded_in_place_and_can_go_back_until_finish(start_cluster, version):
-    old = releases.program(releases.BY_VERSION[version])
+def test_serve_is_upgraded_in_place_and_can_go_back_until_finish(start_cluster):
+    old = program(PREVIOUS)
     server = start_cluster(serve=True, binary=old, binaries={"cli": BINARY})
-    for program in (BINARY, old, BINARY):
-        server.binary = program
+    for binary in (BINARY, old, BINARY):
+        server.binary = binary
         server.restart()
     server.run("upgrade", "finish")
     server.stop()
     server.binary = old
-    if releases.BY_VERSION[version].rules < newest("rules"):
+    if PREVIOUS.rules < newest("rules"):
         assert server.start().wait(TIMEOUT) > 0
         print(server.running[1].said())
     else:
