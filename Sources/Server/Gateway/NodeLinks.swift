@@ -182,11 +182,7 @@ final class NodeLinks {
             return false
         case .status:
             var status = withNewestMembers(try NodeStatus(payload, bytes.span))
-            if status.serves, status.rules.version < .minimum {
-                // Without a leader that serves, the gateway adopts no directory and is not ready.
-                status.serves = false
-                if loop.place == 0 { requestRaise(of: link, now: now) }
-            }
+            awaitRaise(&status, of: link, now: now)
             let leader = loop.cluster.leader
             loop.cluster.heard(status, at: now)
             note(status, now: now)
@@ -230,9 +226,12 @@ final class NodeLinks {
         return true
     }
 
-    /// Asks a leader of the previous release for the rules that this gateway needs.
-    private func requestRaise(of link: OutboundLink, now: Instant) {
-        guard let directory = link.directory else { return }
+    /// A leader of the previous release may serve under rules that are too old. It then counts as
+    /// not serving, so that the gateway adopts no directory, and is asked to raise them.
+    private func awaitRaise(_ status: inout NodeStatus, of link: OutboundLink, now: Instant) {
+        guard status.serves, status.rules.version < .minimum else { return }
+        status.serves = false
+        guard loop.place == 0, let directory = link.directory else { return }
         let wall = loop.moment(now).wall
         let token = directory.tokens.first {
             $0.kind == .administrator && directory.standing(of: $0.id, at: wall) == .usable
