@@ -18,7 +18,6 @@ package enum ExitCode: Int32, Sendable {
 package struct CommandFailure: Error, Equatable, CustomStringConvertible {
     package let code: ExitCode
     package let description: String
-    /// The gateway has nothing at the path, as an older one has no newer route.
     package var isNotFound: Bool { slug == "not-found" }
     /// The status of the service's refusal; empty for other failures.
     package var slug: String = ""

@@ -89,10 +89,11 @@ struct ClusterViewTests {
         #expect(empty.json.contains(#""oldest_event":null"#.utf8))
     }
 
-    @Test func `an older gateway leaves links unknown, and its leader's disk decides`() throws {
-        let view = try read(#"{"leader":2,"nodes":[{"id":1},{"id":2,"disk_low":true}]}"#)
-        #expect(view.disksAreFull && !view.reportsLinks && !view.hasRules(.v2))
-        #expect(view.voters.map(\.answersLeader) == [nil, nil])
+    @Test func `only a gateway from before the previous release gets a warning`() throws {
+        for age: UInt32 in 0...2 {
+            let view = try read(#"{"upgrade":{"newest_rules":\#(LogRules.newest.rawValue - age)}}"#)
+            #expect((view.olderGatewayWarning != nil) == (age == 2))
+        }
     }
 
     @Test(arguments: [

@@ -121,10 +121,18 @@ struct LineAnswerTests {
             RefusalReason.upgradeUnfinished
         ),
         (#""reason":"damaged","message":"Run upgrade finish.""#, .damaged),
-        (#""message":"It needs `daybook upgrade finish` first.""#, .upgradeUnfinished),
-    ]) func `the wording counts only without a reason`(members: String, reason: RefusalReason) {
+    ]) func `the reason counts, and not the wording`(members: String, reason: RefusalReason) {
         let body = Array(#"{"status":"not-ready",\#(members)}"#.utf8)
         #expect(ServiceRefusal(HTTPResponseHead(status: 503), body).reason == reason)
+    }
+
+    @Test func `a parameter that the gateway does not know is blamed on its release`() {
+        let fault =
+            #"{"attr":"as_of","message":"unrecognized","detail":"this route has no such parameter in the body"}"#
+        let body = Array(#"{"status":"invalid-param","errors":[\#(fault)]}"#.utf8)
+        #expect(
+            ServiceRefusal(HTTPResponseHead(status: 400), body, givenFlags: ["as-of"]).description
+                == "the gateway runs an older release, which lacks --as-of: upgrade it")
     }
 
     @Test(arguments: [

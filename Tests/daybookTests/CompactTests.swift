@@ -93,17 +93,19 @@ struct CompactTests {
     @Test func `pages of an estimate add up`() throws {
         var sum = EstimateSum()
         for first in [1, 9] {
-            sum.add(
+            try sum.add(
                 try JSONAnswer(
                     Array(
                         ("{\"segments\":[{\"first_index\":\(first),\"generation\":0,"
                             + "\"events_kept\":4,\"events_compacted\":2,\"events_erased\":1,"
-                            + "\"bytes_before\":50,\"bytes_after\":20}],\"next\":null}").utf8)))
+                            + "\"bytes_before\":50,\"bytes_after\":20}],"
+                            + "\"effect\":{\"segment_bytes\":-30},\"next\":null}").utf8)))
         }
         #expect(
             sum.summary(policy: "latest", .init()).hasPrefix(
-                "2 segments: 6 revisions would go, and 8 would stay, counting Daybook's own records; nothing was changed\n"
-                    + "the segments would change by -60 B; "))
+                "2 segments: 6 revisions would go (all events remain), and 8 would stay, counting Daybook's own records; nothing was changed\n"
+            ))
+        #expect(sum.effect.segmentBytes == -60)
         #expect(sum.json("latest").contains("\"events_gone\":6,\"bytes_before\":100"))
     }
 

@@ -34,12 +34,7 @@ package enum CanCommand {
         let route = arguments.positional.count > 1 ? arguments.positional[1] : nil
         let target = target(
             arguments.positional[0], application: arguments.value("application"), route: route)
-        let body: [UInt8]
-        do {
-            body = try HTTPClient(arguments).answer(to: HTTPRequest(target: target))
-        } catch let failure as CommandFailure where failure.isNotFound {
-            throw UpgradeCommand.olderGateway
-        }
+        let body = try HTTPClient(arguments).answer(to: HTTPRequest(target: target))
         let answer = try JSONAnswer(body)
         if arguments.isSet("json") {
             StandardStream.output.write(body + (body.last == 0x0A ? [] : [0x0A]))

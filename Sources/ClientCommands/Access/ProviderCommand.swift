@@ -122,16 +122,7 @@ package enum ProviderCommand {
                 method: method, target: path + query,
                 contentType: body.isEmpty ? nil : "application/json", body: body,
                 headers: [IdempotentRequest.key])
-            do {
-                return try JSONAnswer(try client.answer(to: request))
-            } catch let failure as CommandFailure
-                where failure.description.firstRange(of: "stop_at_lockout") != nil
-            {
-                throw CommandFailure(
-                    .refused,
-                    "nothing was changed: the gateway runs an older release, and cannot tell who would be locked out. Add --confirm to go on"
-                )
-            }
+            return try JSONAnswer(try client.answer(to: request))
         }
     }
 

@@ -12,10 +12,7 @@ enum RemainingTokens {
         let data = try DirectoryCall.data(answer)
         let revokes = arguments.isSet("revoke-tokens")
         guard !revokes || answer.member("active_tokens", data) != nil else {
-            throw CommandFailure(
-                .refused,
-                "no token was revoked: you may not list tokens, or the gateway runs an older release"
-            )
+            throw CommandFailure(.refused, "no token was revoked: you may not list tokens")
         }
         let rows = answer.elements("active_tokens", data)
         guard !rows.isEmpty else { return }

@@ -71,12 +71,6 @@ package enum TokenCommand {
                     + "`daybook token delete \(id)`"
             )
         }
-        guard arguments.value("expires") == nil || answer.member("expires_at", data) != nil else {
-            throw CommandFailure(
-                .refused,
-                "token \(id) was created without an expiry, because the gateway runs an older "
-                    + "release: revoke it with `daybook token delete \(id)`")
-        }
         try hand(over: String(secret.dropFirst().dropLast()), id: id, path, arguments)
         if arguments.value("kind") == "admin", arguments.all("permission").isEmpty {
             StandardStream.error.write(

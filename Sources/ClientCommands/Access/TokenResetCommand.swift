@@ -99,7 +99,7 @@ package enum TokenResetCommand {
 
     private static func notRunning(_ directory: String) -> String {
         "no running server was found for \(directory). Start it, wait until it is ready, and try "
-            + "again. It needs release 0.5.0 or later. If it runs in a container, run this command there"
+            + "again. If it runs in a container, run this command there"
     }
 
     private static func obstacle(_ progress: TokenReset.Progress?, _ directory: String) -> String {

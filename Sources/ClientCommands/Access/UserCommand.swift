@@ -123,9 +123,7 @@ package enum UserCommand {
         let settled = Result { try RemainingTokens.settle(answer, arguments) }
         let state = try Settling.wait(try HTTPClient(arguments)) { $0.hasErased }
         let end =
-            state.forgetsUsers
-            ? ", and \(CheckedNodes(state).noFile) has the account's details. `daybook erase --search` finds the address in events, rules and monitors"
-            : "; address and names stay in the files until `daybook upgrade finish`"
+            ", and \(CheckedNodes(state).noFile) has the account's details. `daybook erase --search` finds the address in events, rules and monitors"
         let warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
         words.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
         try settled.get()
@@ -206,15 +204,6 @@ package enum UserCommand {
         let (answer, isShown) = try AccessChanges.call(
             "users", action, body, mayAsk: action == "update" && !suspends, arguments)
         let data = try DirectoryCall.data(answer)
-        // Releases without `access` ignore it, and do not know `suspended` either.
-        if arguments.value("access") != nil, answer.member("email", data) != nil,
-            answer.member("suspended", data) == nil
-        {
-            throw CommandFailure(
-                .refused,
-                "the user was saved without --access, because the server runs an older release: "
-                    + "use `daybook user update` with --record and --role")
-        }
         if arguments.isSet("json") {
             StandardStream.output.write(answer.raw(data) + "\n")
         } else {

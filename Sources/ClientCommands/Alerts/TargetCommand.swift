@@ -90,10 +90,6 @@ package enum TargetCommand {
             body throws(CommandFailure) in
             let answer = try JSONAnswer(body)
             let root = answer.document.root
-            guard answer.member("details", root) != nil else {
-                throw CommandFailure(
-                    .refused, "this gateway is too old for stored targets: upgrade it")
-            }
             var table = Table([
                 ("NAME", .left), ("KIND", .left), ("SOURCE", .left), ("USED BY", .left),
                 ("LAST DELIVERY", .left),

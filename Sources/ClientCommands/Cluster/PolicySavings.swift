@@ -8,8 +8,6 @@ import Records
 /// The space that each policy would free, for `daybook status --space`: one dry run for each.
 struct PolicySavings {
     private static let defaultDays: String = "90"
-    /// An index row and a leaf hash on a leader that is too old to estimate them itself.
-    private static let olderEventBytes: UInt64 = 94
 
     private var rows: [(policy: String, sum: EstimateSum)] = []
     /// Explanations of the rows, each once.
@@ -30,9 +28,7 @@ struct PolicySavings {
         let schedule = status.retention?.schedule.rule.policy ?? ""
         let scheduled: Substring? = schedule.split(separator: ":").dropFirst().first
         let days: String = days ?? scheduled.map { String($0) } ?? Self.defaultDays
-        var policies: [String] = ["latest", "newer-than:\(days)"]
-        if status.hasRules(.v4) { policies.append("expire:\(days)") }
-        for policy in policies {
+        for policy in ["latest", "newer-than:\(days)", "expire:\(days)"] {
             let sum = try CompactionPreview.fetch(policy: policy, client)
             rows.append((policy, sum))
             let sentences = CompactionAdvice(for: try CompactCommand.parse(policy: policy), status)
@@ -55,12 +51,11 @@ struct PolicySavings {
             ("ALL DATA", .left),
         ])
         for (policy, sum) in rows {
-            let directory = sum.effect.map {
-                "\($0.dataBytes > 0 ? "grows" : "shrinks") by about \(EffectText.size($0.dataBytes))"
-            }
+            let effect = sum.effect
             table.append([
-                policy, "\(sum.gone)", sum.effect.map { "\($0.wholeEvents)" } ?? "-",
-                EffectText.signed(sum.effect?.segmentBytes ?? sum.segmentChange), directory ?? "-",
+                policy, "\(sum.gone)", "\(effect.wholeEvents)",
+                EffectText.signed(effect.segmentBytes),
+                "\(effect.dataBytes > 0 ? "grows" : "shrinks") by about \(EffectText.size(effect.dataBytes))",
             ])
         }
         return "\nwhat each policy would remove on a node; nothing was changed\n" + table.text()
@@ -70,9 +65,7 @@ struct PolicySavings {
     /// The JSON object `status` with the further member `policies`.
     func json(appendedTo status: [UInt8]) -> [UInt8] {
         let policies = rows.map { policy, sum -> JSONObject in
-            let derived =
-                sum.effect.map { UInt64(min($0.derivedBytes, 0).magnitude) }
-                ?? min(sum.expired, .max / Self.olderEventBytes) * Self.olderEventBytes
+            let derived: UInt64 = min(sum.effect.derivedBytes, 0).magnitude
             return [
                 "policy": policy, "events_gone": sum.gone,
                 "segment_bytes_freed": -sum.segmentChange, "index_and_tree_bytes_freed": derived,

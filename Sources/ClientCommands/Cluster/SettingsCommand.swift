@@ -40,9 +40,7 @@ package enum SettingsCommand {
             let root = answer.document.root
             let lines = [
                 "record_reads=\(answer.isTrue("record_reads", root))\n", notifyLine(answer),
-                "watch_backups=\(answer.isTrue("watch_backups", root))"
-                    + (answer.member("watch_backups", root) == nil
-                        ? " (until `daybook upgrade finish`)\n" : "\n"),
+                "watch_backups=\(answer.isTrue("watch_backups", root))\n",
             ]
             return lines.filter { showsAll || $0.hasPrefix(shown) }.joined()
         }

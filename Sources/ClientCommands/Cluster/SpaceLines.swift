@@ -5,7 +5,7 @@ import Times
 
 /// The lines of `daybook status` about each node's disk usage.
 enum SpaceLines {
-    /// Nodes that are down, or of older releases, get no line.
+    /// Nodes that are down get no line.
     static func text(_ status: ClusterView) -> String {
         let lines = status.nodes.compactMap { node -> String? in
             guard node.isReachable, let space = node.storage.space else { return nil }

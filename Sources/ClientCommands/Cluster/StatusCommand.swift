@@ -38,6 +38,9 @@ package enum StatusCommand {
             let line = "warning: \(report.endpoint.url): \(LinkText.noService(report.view))"
             StandardStream.error.write(Printable.text(line) + "\n")
         }
+        if let warning = survey.best.view.olderGatewayWarning {
+            Warnings.print("warning: \(warning)")
+        }
         let body = survey.best.answer.bytes
         let (text, serves) = describe(
             survey.best.view, flags: Gateways.flags(arguments),

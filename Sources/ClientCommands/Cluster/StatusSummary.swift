@@ -47,12 +47,11 @@ enum StatusSummary {
     /// Two lines on who hears of Daybook's own problems; none for a reader who may not know.
     static func alerting(_ view: ClusterView) -> String {
         guard let alerting = view.alerting else { return "" }
+        let targets: [String] = alerting.notify ?? []
         let recipients: String =
-            switch alerting.notify {
-            case nil: "nobody until you run `daybook upgrade finish`"
-            case []?: "nobody yet; choose somebody with `daybook settings notify=TARGET`"
-            case let recipients?: recipients.joined(separator: ", ")
-            }
+            targets.isEmpty
+            ? "nobody yet; choose somebody with `daybook settings notify=TARGET`"
+            : targets.joined(separator: ", ")
         let outage =
             alerting.heartbeat.map { "the heartbeat to \($0) stops" }
             ?? "nobody is alerted, because this server has no \(view.installation.setting("heartbeat"))"

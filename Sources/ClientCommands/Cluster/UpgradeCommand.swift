@@ -33,28 +33,21 @@ package enum UpgradeCommand {
             ], isDestructive: { _ in true }, run: finish),
     ]
 
-    static let olderGateway = CommandFailure(
-        .refused, "the gateway runs an older release: upgrade it")
-
     static func status(_ arguments: Arguments) throws -> ExitCode {
         try HTTPClient.show(ClusterView.request, arguments, describe)
     }
 
     static func finish(_ arguments: Arguments) throws -> ExitCode {
         let request = HTTPRequest(method: "POST", target: "/v1/cluster/upgrade")
-        do {
-            let client = try HTTPClient(arguments)
-            // Finishing needs no permission to read the status.
-            let before: ClusterView? = try? ClusterView(asking: client)
-            let code = try HTTPClient.show(request, arguments, describeRules)
-            (arguments.isSet("json") ? StandardStream.error : StandardStream.output)
-                .write(before.map { AccessLines.withdrawals($0, isDone: true) } ?? "")
-            try ChosenDateOrders.restore(client)
-            if !arguments.isSet("json") { try showAccess(client) }
-            return code
-        } catch let failure as CommandFailure where failure.isNotFound {
-            throw olderGateway
-        }
+        let client = try HTTPClient(arguments)
+        // Finishing needs no permission to read the status.
+        let before: ClusterView? = try? ClusterView(asking: client)
+        let code = try HTTPClient.show(request, arguments, describeRules)
+        (arguments.isSet("json") ? StandardStream.error : StandardStream.output)
+            .write(before.map { AccessLines.withdrawals($0, isDone: true) } ?? "")
+        try ChosenDateOrders.restore(client)
+        if !arguments.isSet("json") { try showAccess(client) }
+        return code
     }
 
     /// Pauses of a quarter of a second for which the gateway may not have heard of the rules yet.
@@ -83,7 +76,9 @@ package enum UpgradeCommand {
     /// Formats each node's protocol version, the log's rules, and the obstacles to an upgrade.
     static func describe(_ body: [UInt8]) throws(CommandFailure) -> String {
         let view = ClusterView(try JSONAnswer(body))
-        guard let upgrade = view.upgrade else { throw olderGateway }
+        guard let upgrade = view.upgrade else {
+            throw CommandFailure(.refused, "the gateway runs an older release: upgrade it")
+        }
         var table = Table([("NODE", .right), ("ADDRESS", .left), ("PROTOCOL", .right)])
         for node in view.nodes {
             table.append(["\(node.id)", node.address, StatusCommand.cell(node.protocolVersion)])

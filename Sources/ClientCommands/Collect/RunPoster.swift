@@ -1,6 +1,5 @@
 import CommandLine
 import FileMakerLogs
-import HTTPWire
 import JSON
 import Linux
 
@@ -108,11 +107,10 @@ struct RunPoster {
     private func askToSuppressAlerts() throws -> Bool {
         let response: CollectGateway.Response = try gateway.exchange(
             .events("/v1/events", body: [], dateOrder: nil, suppressesAlerts: true))
-        if response.refusal == nil, response.head.confirmsSuppressedAlerts { return true }
+        guard let refusal = response.refusal else { return true }
         Warnings.print(
             "warning: runs that ended over 24 hours ago may set off alerts. Preventing that needs "
-                + "the permission events/suppress_alerts and a finished upgrade ("
-                + (response.refusal?.description ?? "the gateway is too old") + ")")
+                + "the permission events/suppress_alerts (\(refusal.description))")
         return false
     }
 

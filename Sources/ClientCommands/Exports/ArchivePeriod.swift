@@ -32,15 +32,7 @@ enum ArchivePeriod {
     }
 
     private static func fetch(_ target: String, _ client: HTTPClient) throws -> JSONAnswer {
-        do throws(CommandFailure) {
-            return try JSONAnswer(
-                try client.answer(to: HTTPRequest(target: target), idleNanoseconds: idleNanoseconds)
-            )
-        } catch {
-            guard error.isNotFound else { throw error }
-            throw UsageError(
-                "the gateway is too old for --complete with --since or --before: use "
-                    + "--recorded-since and --recorded-until")
-        }
+        try JSONAnswer(
+            try client.answer(to: HTTPRequest(target: target), idleNanoseconds: idleNanoseconds))
     }
 }

@@ -90,15 +90,7 @@ struct ProofDownload {
                 throw Interruption(
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
             }
-            guard !isComplete || head.value("daybook-complete") != nil else {
-                client.drop()
-                throw CommandFailure(
-                    .refused,
-                    "the gateway runs an older release, which does not support --complete: "
-                        + "upgrade it"
-                )
-            }
-            try request.validateQuery(in: head)
+            try request.validateResponse(head)
             hasBegun = true
             var file = try OutputFile(finishing: path)
             var byteCount = 0

@@ -132,8 +132,7 @@ package enum DismissCommand {
             let count: Int = done.count
             for detail in listed {
                 let (problem, own) = (page.text("problem", detail), page.text("host_name", detail))
-                // A gateway of release 0.3.0 knows no scope, and only dismissals of whole scripts.
-                let scope: String = page.optionalText("scope", detail) ?? "script"
+                let scope: String = page.text("scope", detail)
                 let named: String? = scope == "script" ? nil : own
                 guard problem == wanted ?? problem, own == host ?? own,
                     done.insert([problem, named]).inserted

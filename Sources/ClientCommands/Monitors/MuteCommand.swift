@@ -56,7 +56,7 @@ enum MuteCommand {
             throw UsageError("give either --for DURATION or --until TIME")
         }
         if let seconds, members.isEmpty {
-            // An older gateway knows only `until`.
+            // Unlike `duration_seconds`, `until` may be more than 400 days away.
             let end = Clock.wallMicroseconds() + Int64(seconds) * 1_000_000
             members.add("until", Timestamp(microseconds: end))
         } else if let seconds {

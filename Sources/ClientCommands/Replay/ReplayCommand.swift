@@ -209,12 +209,7 @@ struct ReplayQuery: Sendable {
     }
 
     var request: HTTPRequest {
-        let hasOutcome: Bool = conditions.contains { $0.name == "outcome" }
-        return HTTPRequest(
-            target: target, headers: isExport ? [] : [("Prefer", "closing-row")],
-            hasQuery: !text.isEmpty || hasOutcome,
-            confirmedFlags: (asOf == nil ? [] : ["as-of"])
-                + (writtenBy == nil ? [] : ["written-by"]) + (fields == nil ? [] : ["fields"]))
+        HTTPRequest(target: target, headers: isExport ? [] : [("Prefer", "closing-row")])
     }
 
     private var target: String {
@@ -315,11 +310,12 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 return Interruption(
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
             }
-            try keepQueryTime(of: head)
+            try query.request.validateResponse(head)
+            keepQueryTime(of: head)
             // After a reconnect, a relative time would mean a later sequence.
             query.from = query.from ?? head.value("daybook-from").flatMap { UInt64($0) }
             try refuseStartBeyondEnd(head)
-            if query.wantsRemovals { try confirmRemovals(head) }
+            if query.wantsRemovals { printResumeNote(head) }
             hasBegun = true
             if head.value("daybook-closing-row") != nil { hasClosingRow = true }
             if query.isExport, let until = head.value("daybook-until").flatMap({ UInt64($0) }) {
@@ -327,11 +323,6 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 output.expect(until: until)
             }
             if !query.isExport { warnOfMissing(head) }
-            if let log = client.log, LogName(head) == nil {
-                warnings.printOnce(
-                    "the gateway names no log (release 0.2 or older), so these events may not be "
-                        + "from the log \(log)")
-            }
             if query.isFollowing { patience.progress() }
             while try client.readBody(into: &bytes, idleNanoseconds: idle) {
                 try printWhole(&bytes)
@@ -352,20 +343,14 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         return isOver ? nil : Interruption(reason: "the stream ended")
     }
 
-    /// Throws if the gateway ignored the `removals` parameter. If the replay starts at sequence 0,
-    /// prints the `--log` flag needed to resume it later.
-    private func confirmRemovals(_ head: HTTPResponseHead) throws(CommandFailure) {
-        guard head.value("daybook-removals") != nil else {
-            throw CommandFailure(
-                .refused, "the gateway runs an older release, which lacks --removals: upgrade it")
-        }
+    /// If the replay starts at sequence 0, prints the `--log` flag needed to resume it later.
+    private func printResumeNote(_ head: HTTPResponseHead) {
         guard query.from ?? 0 == 0, let log = LogName(head) else { return }
         Warnings.print("note: to continue this copy later, use --log \(log) together with --from")
     }
 
     /// Saves the gateway's query time, so that relative times mean the same after a reconnect.
-    private mutating func keepQueryTime(of head: HTTPResponseHead) throws(CommandFailure) {
-        try query.request.validateQuery(in: head)
+    private mutating func keepQueryTime(of head: HTTPResponseHead) {
         guard !query.text.isEmpty, let text = head.value("daybook-query-time"),
             let time = RFC3339.timestamp(text)
         else { return }

@@ -86,8 +86,6 @@ package enum SinkCommand {
         body += try selection(arguments)
         for (flag, name) in options where arguments.isSet(flag) { body.add(name, true) }
         let client = try HTTPClient(arguments)
-        if arguments.value("query") != nil { try require(.v4, for: "--query", client) }
-        if arguments.isSet("removals") { try require(.v6, for: "--removals", client) }
         let request = IdempotentRequest.post("/v1/sinks", body)
         let sink = try JSONAnswer(try client.answer(to: request))
         StandardStream.output.write(
@@ -129,13 +127,6 @@ package enum SinkCommand {
         return query
     }
 
-    private static func require(_ rules: LogRules, for flag: String, _ client: HTTPClient) throws {
-        guard try ClusterView(asking: client).hasRules(rules) else {
-            throw CommandFailure(
-                .refused, "\(flag) needs `daybook upgrade finish` first: no sink was created")
-        }
-    }
-
     static func list(_ arguments: Arguments) throws -> ExitCode {
         try HTTPClient.show(HTTPRequest(target: "/v1/sinks"), arguments) {
             body throws(CommandFailure) in
@@ -164,9 +155,7 @@ package enum SinkCommand {
 
     static func test(_ arguments: Arguments) throws -> ExitCode {
         try act(arguments, "test") { answer in
-            // Older gateways do not say.
-            let member: Int? = answer.member("acknowledged", answer.document.root)
-            guard let member, answer.document.boolean(member) == false else {
+            if answer.isTrue("acknowledged", answer.document.root) {
                 return "its receiver took a test event"
             }
             return "sent a test event. Syslog has no acknowledgement: look for it on the server"

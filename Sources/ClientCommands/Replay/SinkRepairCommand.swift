@@ -125,9 +125,6 @@ package enum SinkRepairCommand {
         guard let from = try arguments.start() else {
             return try send("POST", target(arguments, "resume"), arguments)
         }
-        // Gateways of release 0.2.0 would ignore `from` and resume. They lack this route.
-        let client = try HTTPClient(arguments)
-        _ = try client.answer(to: HTTPRequest(target: target(arguments, "skipped")))
         return try send(
             "POST", target(arguments, "resume?from=\(PercentEncoding.encode(from))"), arguments)
     }

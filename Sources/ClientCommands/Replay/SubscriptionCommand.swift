@@ -83,8 +83,7 @@ package enum SubscriptionCommand {
         {
             // An application's token may not list all subscriptions, and means its own.
         }
-        var request = IdempotentRequest.post(path, body)
-        request.newFeature = "`subscription reset`"
+        let request = IdempotentRequest.post(path, body)
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let response = try JSONAnswer(body)
             SinkCommand.printHint(of: response)

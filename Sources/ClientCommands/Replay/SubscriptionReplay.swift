@@ -79,11 +79,7 @@ struct SubscriptionReplay: ~Copyable {
             }
             guard try acknowledge(page) else { continue }
             patience.progress()
-            // An older gateway does not say whether more rows follow.
-            let isAtEnd =
-                page.member("caught_up", root) == nil
-                ? rows.isEmpty : page.isTrue("caught_up", root)
-            if isAtEnd, !follows { return }
+            if page.isTrue("caught_up", root), !follows { return }
         }
     }
 

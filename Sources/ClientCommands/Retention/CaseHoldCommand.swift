@@ -141,7 +141,6 @@ enum CaseHoldCommand {
     }
 
     /// On standard error, because programs read each line of `hold list` as a unique_id.
-    /// Older gateways do not have the route.
     static func mention(_ client: HTTPClient) {
         guard let count = try? holds(client).rows.count, count > 0 else { return }
         StandardStream.error.write(

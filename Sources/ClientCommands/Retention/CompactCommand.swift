@@ -99,7 +99,7 @@ package enum CompactCommand {
 
     /// A run that began without a member would wait 5 minutes for it, and then fail.
     private static func requireAllNodes(_ client: HTTPClient) throws {
-        for node in try ClusterView.fetch(client).1.nodes {
+        for node in try ClusterView(asking: client).nodes {
             if !node.isReachable || node.answersLeader == false {
                 throw CommandFailure(
                     .notReady,

@@ -33,9 +33,8 @@ package enum CompactionCommand {
         let client = try HTTPClient(arguments)
         var (watch, next) = (PageWatch(), String?.none)
         repeat {
-            var request = HTTPRequest(
+            let request = HTTPRequest(
                 target: "/v1/compactions?limit=1000" + (next.map { "&before=\($0)" } ?? ""))
-            request.newFeature = "a list of compactions"
             let page = try JSONAnswer(try client.answer(to: request))
             try visit(page, page.elements("runs", page.document.root))
             next = CompactionListView(page).next.map { "\($0)" }
@@ -79,9 +78,8 @@ package enum CompactionCommand {
     }
 
     private static func stop(_ arguments: Arguments) throws -> ExitCode {
-        var request = HTTPRequest(
+        let request = HTTPRequest(
             method: "POST", target: "/v1/compactions/stop", headers: [IdempotentRequest.key])
-        request.newFeature = "`compaction stop`"
         let status = try? ClusterView(asking: try HTTPClient(arguments))
         let isScheduled = !(status?.retention?.schedule.rule.policy ?? "").isEmpty
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in

@@ -25,7 +25,7 @@ enum CompactionPreview {
             body.add("from", UInt64(offset) ?? 0)
             let response = try JSONAnswer(
                 try client.answer(to: IdempotentRequest.post(target, body)))
-            total.add(response)
+            try total.add(response)
             let following: String = response.text("next", response.document.root)
             next = following == "-" ? nil : following
             try pages.advance(to: next)
@@ -71,8 +71,7 @@ struct EstimateSum {
     private(set) var gone: UInt64 = 0
     /// The revisions among `gone` that expire.
     private(set) var expired: UInt64 = 0
-    /// nil from older servers.
-    private(set) var effect: CompactionEffectView?
+    private(set) var effect: CompactionEffectView = .init()
     /// The readers that would lose something; nil unless every page has counted them.
     private(set) var readers: [ReaderLossView]? = []
     /// The readers for which revisions would be spared.
@@ -90,7 +89,7 @@ struct EstimateSum {
 
     init() {}
 
-    mutating func add(_ answer: JSONAnswer) {
+    mutating func add(_ answer: JSONAnswer) throws(CommandFailure) {
         drop.add(answer)
         incidents = incidents.saturatingAdd(
             UInt64(answer.text("incidents_affected", answer.document.root)) ?? 0)
@@ -99,13 +98,14 @@ struct EstimateSum {
         }
         readers = readers.flatMap { earlier in page("readers").map { Self.sum(earlier + $0) } }
         waitsFor = Self.sum(waitsFor + (page("waits_for") ?? []))
-        if let node = answer.member("effect", answer.document.root),
-            let page = CompactionEffectView.read(node, in: answer)
-        {
-            if rows.isEmpty, effect == nil { effect = page } else { effect?.add(page) }
-        } else {
-            effect = nil
+        guard let node = answer.member("effect", answer.document.root),
+            let change = CompactionEffectView.read(node, in: answer)
+        else {
+            throw CommandFailure(
+                .refused,
+                "the preview lacks its effect: the server runs an older release; upgrade it")
         }
+        effect.add(change)
         for segment in answer.elements("segments", answer.document.root) {
             let number = { UInt64(answer.text($0, segment)) ?? 0 }
             rows.append(RawJSON(answer.raw(segment)))
@@ -157,10 +157,10 @@ struct EstimateSum {
 
     func backupNote(_ status: ClusterView) -> String? {
         status.leaderDisk?.backupNote(
-            rewritten: rewritten, freed: min(effect?.dataBytes ?? 0, 0).magnitude)
+            rewritten: rewritten, freed: min(effect.dataBytes, 0).magnitude)
     }
 
-    /// The change of the rewritten segments alone, which is all that an older server tells.
+    /// The change of the rewritten segments alone.
     var segmentChange: Int64 { Int64(clamping: after) - Int64(clamping: before) }
 
     /// nil if nothing would be removed.
@@ -173,11 +173,6 @@ struct EstimateSum {
             "\(Counted.text(rows.count, "segment")): \(Counted.text(gone, "revision")) would go"
             + "\(EffectText.wholeEvents(effect, policy: policy)), "
             + "and \(kept) would stay, counting Daybook's own records; nothing was changed\n"
-        guard let effect else {
-            return counts + "the segments would change by \(EffectText.signed(segmentChange)); "
-                + "this server's release does not measure its other files\n"
-                + EffectText.lines(segmentChange > 0 ? [advice.ifLarger] : [])
-        }
         return counts + EffectText.lines(gone == 0 ? [advice.ifNothingGoes] : [])
             + EffectText.directory(effect, freed: freed, isPreview: true, advice)
             + EffectText.lines(EffectText.waits("would wait", for: waitsFor))

@@ -66,9 +66,9 @@ struct FreedBytes {
 
     var total: Int64 { segments &+ derived }
 
-    init(segments: Int64, expired: UInt64, _ effect: CompactionEffectView?) {
+    init(segments: Int64, expired: UInt64, _ effect: CompactionEffectView) {
         self.segments = segments
-        derived = expired > 0 ? max(0 &- (effect?.derivedBytes ?? 0), 0) : 0
+        derived = expired > 0 ? max(0 &- effect.derivedBytes, 0) : 0
     }
 
     func text(isPreview: Bool) -> String {

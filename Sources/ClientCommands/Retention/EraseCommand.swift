@@ -54,7 +54,7 @@ package enum EraseCommand {
             return code
         } catch let failure as CommandFailure where failure.code == .notReady {
             // A leader that cannot read the event responds as if it were not ready.
-            guard let (_, view) = try? ClusterView.fetch(HTTPClient(arguments)), view.serves,
+            guard let view = try? ClusterView(asking: HTTPClient(arguments)), view.serves,
                 !view.lostEntries.isEmpty
             else { throw failure }
             throw CommandFailure(
@@ -190,7 +190,7 @@ package enum EraseCommand {
         return object.jsonBytes
     }
 
-    /// An entry at or after the erasure; 0 from an older gateway.
+    /// An entry at or after the erasure.
     private static func logIndex(_ answer: JSONAnswer) -> UInt64 {
         UInt64(answer.text("log_index", answer.document.root)) ?? 0
     }
@@ -215,7 +215,7 @@ package enum EraseCommand {
     ) throws -> CheckedNodes? {
         guard arguments.isSet("wait") else { return nil }
         let end: UInt64 =
-            index == nil ? try nextSequence(client, consequence: "no node was checked") ?? 0 : 0
+            index == nil ? try nextSequence(client, consequence: "no node was checked") : 0
         // The last entry to wait for. Later erasures by other clients are ignored.
         var last: UInt64?
         let state: ClusterState = try Settling.wait(client) { state in
@@ -228,14 +228,17 @@ package enum EraseCommand {
         return CheckedNodes(state)
     }
 
-    /// The end of the log, which a replay from beyond it reports; nil from an older gateway.
+    /// The end of the log, which a replay from beyond it reports.
     /// `consequence` ends the message of a failure.
-    private static func nextSequence(_ client: HTTPClient, consequence: String) throws -> UInt64? {
+    private static func nextSequence(_ client: HTTPClient, consequence: String) throws -> UInt64 {
         do {
             let head = try client.send(HTTPRequest(target: "/v1/events?from=\(UInt64(1) << 52)"))
             let body: [UInt8] = try client.collectBody(limit: HTTPClient.answerLimit)
             guard head.status == 200 else { throw ServiceRefusal(head, body).failure }
-            return head.value("daybook-end").flatMap { UInt64($0) }
+            guard let end = head.value("daybook-end").flatMap({ UInt64($0) }) else {
+                throw CommandFailure(.notReady, "the response lacks Daybook-End; \(consequence)")
+            }
+            return end
         } catch let failure as HTTPFailure {
             throw CommandFailure(.notReady, "\(failure); \(consequence)")
         }

@@ -22,13 +22,10 @@ struct ErasedQuotes {
     /// The same for people; records by their action.
     private var notes: [String] = []
     private var keptRecords: [String: [String]] = [:]
-    /// Records that can be erased once the upgrade is finished.
-    private var waitingRecords: [String: [String]] = [:]
     /// Records that quote only a part of a query.
     private var sparedRecords: [String: [String]] = [:]
     /// Why the records were not searched.
     private var unchecked: String?
-    private var canErase: Bool = true
     /// An entry at or after the last erasure; 0 if there was none.
     private(set) var logIndex: UInt64 = 0
 
@@ -58,7 +55,7 @@ struct ErasedQuotes {
                 let request: HTTPRequest = Self.request(parameter, text, reason, start)
                 page = try ErasureRun.send(request, retries: retries, client)
             } catch {
-                // An older gateway does not have the route, and the user may lack the permission.
+                // The user may lack the permission.
                 guard error.code == .refused else { throw error }
                 unchecked = "\(error)"
                 return
@@ -85,7 +82,6 @@ struct ErasedQuotes {
     private mutating func take(_ page: JSONAnswer, isErasing: Bool) {
         let root: Int = page.document.root
         func number(_ name: StaticString) -> UInt64 { UInt64(page.text(name, root)) ?? 0 }
-        canErase = page.isTrue("can_erase", root)
         let found: [Int] = page.elements("records", root)
         let unlisted: [Int] = found.filter { listed.insert(page.raw($0)).inserted }
         records += unlisted.map { record in
@@ -113,8 +109,6 @@ struct ErasedQuotes {
         remaining.append(page.raw(holder))
         let name: String = page.text("name", holder)
         switch page.text("kind", holder) {
-        case "record" where page.isTrue("awaits_upgrade", holder):
-            waitingRecords[name, default: []].append(page.text("sequence", holder))
         case "record" where page.isTrue("spared", holder):
             sparedRecords[name, default: []].append(page.text("sequence", holder))
         case "record": keptRecords[name, default: []].append(page.text("sequence", holder))
@@ -176,17 +170,8 @@ struct ErasedQuotes {
         var lines: [String] = notes.map { "the text stays in \($0)" }
         lines += Self.lines(about: keptRecords, ending: "which cannot be erased")
         lines += Self.lines(
-            about: waitingRecords,
-            ending: "which this command erases after `daybook upgrade finish`"
-        )
-        lines += Self.lines(
             about: sparedRecords,
             ending: "with only a part of the query: `erase --search` with that part erases them")
-        if !canErase {
-            lines.append(
-                "until `daybook upgrade finish`, the text stays in any administrative record, "
-                    + "deleted subscription or sink, and earlier alert rule that has it")
-        }
         if let unchecked {
             lines.append("the text may stay in the cluster's own records: \(unchecked)")
         }
@@ -204,7 +189,7 @@ struct ErasedQuotes {
     var json: JSONObject {
         let isChecked = unchecked == nil
         return [
-            "records_checked": isChecked, "records_erasable": isChecked && canErase,
+            "records_checked": isChecked, "records_erasable": isChecked,
             "records": records.map { RawJSON($0.json) }, "records_erased": erasedCount,
             "notifications": notificationCount, "remaining": remaining.map { RawJSON($0) },
         ]

@@ -5,7 +5,7 @@ package import JSON
 import Linux
 import Records
 
-/// Erases many unique_ids, in batches if the cluster takes them, and keeps count.
+/// Erases many unique_ids, in batches, and keeps count.
 package struct ErasureRun {
     /// Bytes of the unique_ids of a batch. Even if JSON escapes all of them, the body has under 1 MiB.
     private static let batchBytes: Int = 128 * 1_024
@@ -17,7 +17,7 @@ package struct ErasureRun {
     package private(set) var erasedCount: Int = 0
     private(set) var eventCount: UInt64 = 0
     package private(set) var refused: [String] = []
-    /// An entry at or after the last erasure; 0 if there was none, or from an older gateway.
+    /// An entry at or after the last erasure; 0 if there was none.
     private(set) var logIndex: UInt64 = 0
     /// The newest event of each erased unique_id, where the response named it.
     private(set) var newestEvents: [UInt64] = []
@@ -77,8 +77,7 @@ package struct ErasureRun {
         do throws(CommandFailure) {
             response = try send(IdempotentRequest.post("/v1/erasures/batch", body))
         } catch {
-            // An older gateway lacks the route, and older rules refuse it. Whatever else is wrong,
-            // single erasures report for each unique_id.
+            // Single erasures report what is wrong for each unique_id.
             guard error.code == .refused else { throw error }
             usesBatches = false
             return

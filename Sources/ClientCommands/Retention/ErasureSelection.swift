@@ -93,7 +93,7 @@ struct ErasureSelection {
         let time = sent.drop { $0 != ":" }.dropFirst()
         let term = "\(condition.name):\(EventQuery.quote(String(time)))"
         let request = IdempotentRequest.post("/v1/erasures/plan", ["q": term])
-        // Older gateways cannot tell. Any other failure recurs when the events are listed.
+        // A failure recurs when the events are listed.
         guard let plan = try? JSONAnswer(try client.answer(to: request)) else { return filter }
         return plan.optionalText("understood", plan.document.root) ?? filter
     }

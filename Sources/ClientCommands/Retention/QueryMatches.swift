@@ -54,9 +54,7 @@ struct QueryMatches {
                 to: IdempotentRequest.post("/v1/erasures/preview", ["q": query]),
                 idleNanoseconds: idleNanoseconds, limit: responseLimit)
         } catch {
-            let cause =
-                error.isNotFound ? "the gateway is too old for --query: upgrade it" : "\(error)"
-            throw CommandFailure(error.code, "\(cause); nothing was erased")
+            throw CommandFailure(error.code, "\(error); nothing was erased")
         }
     }
 

@@ -11,7 +11,7 @@ struct ClusterState {
     /// cluster.
     var removedNodes: [UInt64] = []
 
-    /// The progress of deleting replaced files. It is computed here if an older gateway omits it.
+    /// The progress of deleting replaced files.
     var oldFiles: OldFilesView { view.oldFiles ?? OldFilesView(of: view) }
 
     func run(_ run: String) -> (state: String, policy: String, segments: String) {
@@ -43,9 +43,6 @@ struct ClusterState {
                 && $0.storage.compaction.run == UInt64(run)
         }
     }
-
-    /// Whether the cluster's feature version is new enough to remove deleted users' data from disk.
-    var forgetsUsers: Bool { view.hasRules(.v3) }
 
     /// Whether all erased events and deleted users are gone from the responding nodes' files.
     var hasErased: Bool { hasErased(through: leader.applied) }

@@ -171,9 +171,7 @@ package enum ReportCommand {
         body += ["as_of": asOf, "written_by": writtenBy, "filters": try arguments.filters()]
         return HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/counts",
-            contentType: "application/json", body: body.jsonBytes, hasQuery: !query.isEmpty,
-            confirmedFlags: (asOf == nil ? [] : ["as-of"])
-                + (writtenBy == nil ? [] : ["written-by"]))
+            contentType: "application/json", body: body.jsonBytes)
     }
 
     private static func values(

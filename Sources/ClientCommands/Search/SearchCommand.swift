@@ -317,15 +317,7 @@ struct SearchQuery: Equatable, Sendable {
     var request: HTTPRequest {
         HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/index",
-            contentType: "application/json", body: body, hasQuery: !query.isEmpty,
-            confirmedFlags: confirmedFlags)
-    }
-
-    private var confirmedFlags: [String] {
-        var flags = asOf == nil ? [] : ["as-of"]
-        if includesEarlier { flags.append("revisions") }
-        if writtenBy != nil { flags.append("written-by") }
-        return flags
+            contentType: "application/json", body: body)
     }
 
     private var body: [UInt8] {

@@ -23,7 +23,6 @@ struct SearchProgress {
 
     mutating func clear() { line.clear() }
 
-    /// Services of release 0.1 do not say how much was read.
     static func text(_ found: String, percent: Int64?) -> String {
         percent.map { "\(found), \($0)% of the log searched" } ?? "\(found); the search goes on"
     }

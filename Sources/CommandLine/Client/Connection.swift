@@ -116,14 +116,9 @@ extension HTTPClient {
             throw error.failure
         }
         guard (200..<300).contains(head.status) else {
-            let failure = ServiceRefusal(head, body, givenFlags: givenFlags).failure
-            guard let feature = request.newFeature, failure.isNotFound || head.status == 405 else {
-                throw failure
-            }
-            throw CommandFailure(
-                .refused, "the gateway runs an older release, which lacks \(feature): upgrade it")
+            throw ServiceRefusal(head, body, givenFlags: givenFlags).failure
         }
-        try request.validateQuery(in: head)
+        try request.validateResponse(head)
         return body
     }
 

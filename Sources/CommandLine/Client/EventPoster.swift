@@ -66,6 +66,7 @@ package final class EventPoster {
             let response = try attempt(request, notice: notice)
             guard let failure = response.failure else {
                 noteProgress()
+                if response.refusal == nil { try request.validateResponse(response.head) }
                 return response
             }
             try pause(because: failure, notice: notice)

@@ -48,9 +48,9 @@ package struct FaultText: Equatable {
         case "wrong type" where name == "notes" && !detail.isEmpty:
             return
                 #"notes must be a list in square brackets, such as "notes": ["text", {"error": 301}]"#
-        // Commands check a number themselves, so this is a time.
-        case "wrong type" where subject == "--from" && detail.hasPrefix("a whole number"):
-            return "the gateway runs an older release, which takes no time in --from: upgrade it"
+        // Commands send only parameters that their own release knows.
+        case "unrecognized" where detail.hasPrefix("this route has no such parameter"):
+            return "the gateway runs an older release, which lacks \(subject): upgrade it"
         case "wrong type" where !detail.isEmpty: return "\(subject) must be \(detail)"
         case "wrong type": return "\(subject) has the wrong type"
         case "unrecognized" where Self.isExpectation(detail),

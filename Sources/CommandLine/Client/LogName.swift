@@ -12,7 +12,7 @@ package struct LogName: Equatable, Sendable, CustomStringConvertible {
         description = text
     }
 
-    /// nil for the response of a proxy, or of a gateway of release 0.2.0 or earlier.
+    /// nil for the response of a proxy.
     package init?(_ head: HTTPResponseHead) {
         guard let value = head.value("daybook-log") else { return nil }
         self.init(value)

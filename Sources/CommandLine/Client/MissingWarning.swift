@@ -5,7 +5,7 @@ package import PeerWire
 /// The members `may_lack` and `expired` of a search or a report, as warnings.
 package struct MissingWarning {
     private var reasons: MissingEvents = []
-    /// Names the horizon, which older gateways send too.
+    /// Names the horizon.
     private var expiry: String?
 
     package init() {}

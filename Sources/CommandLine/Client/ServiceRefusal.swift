@@ -24,6 +24,8 @@ package struct ServiceRefusal: Error, Equatable {
     package private(set) var isConflict: Bool = false
     package private(set) var reason: RefusalReason?
     package var retryAfterSeconds: UInt64?
+    /// Whether no route took the request, as opposed to a route that found no object.
+    private var lacksRoute: Bool = false
 
     /// Reads the answer to a whole request, whatever its body is.
     package init(_ head: HTTPResponseHead, _ body: [UInt8], givenFlags: Set<String> = []) {
@@ -37,6 +39,8 @@ package struct ServiceRefusal: Error, Equatable {
                 message: String(decoding: body.prefix(200), as: UTF8.self), faults: [])
         }
         self.givenFlags = givenFlags
+        lacksRoute =
+            ["not-found", "method-not-allowed"].contains(slug) && !head.confirmsStrictHandling
         retryAfterSeconds = head.value("retry-after").flatMap { UInt64($0) }
     }
 
@@ -51,15 +55,7 @@ package struct ServiceRefusal: Error, Equatable {
         isConflict =
             errors.count == 1 && text("attr", errors[0]) == "expected_revision"
             && text("message", errors[0]) == "conflict"
-        reason = text("reason", root).map(RefusalReason.init(rawValue:)) ?? reasonOfOlderGateway
-    }
-
-    /// Gateways up to release 0.3.0 send no `reason`. Nothing else may depend on a message's words.
-    private var reasonOfOlderGateway: RefusalReason? {
-        if slug == "application-crash", message.hasPrefix("What is stored there is damaged") {
-            return .damaged
-        }
-        return code == 503 && message.contains("upgrade finish") ? .upgradeUnfinished : nil
+        reason = text("reason", root).flatMap { RefusalReason(rawValue: $0) }
     }
 
     private init(code: Int, slug: String, message: String, faults: [FaultText]) {
@@ -91,7 +87,10 @@ package struct ServiceRefusal: Error, Equatable {
         guard slug != "HTTP \(code)" else {
             return "the server responded with \(slug)" + (text.isEmpty ? "" : ": \(text)")
         }
-        return "\(text.isEmpty ? "the request was refused" : text) (\(slug))"
+        let advice: String =
+            lacksRoute
+            ? ". If the address is right, the gateway runs an older release: upgrade it" : ""
+        return "\(text.isEmpty ? "the request was refused" : text) (\(slug))\(advice)"
     }
 
     /// The form that `--json` has, which begins with the status.

@@ -49,7 +49,7 @@ package enum EventTimes {
         return try? ZoneFile.rules(file.span)
     }
 
-    /// When the event of a row started; as it was sent where an older node tells no more.
+    /// When the event of a row started; as it was sent if the row has no time in UTC.
     package static func started(_ row: Int, _ answer: JSONAnswer) -> String {
         answer.member("start_time_utc", row) == nil
             ? answer.text("start_time", row) : local("start_time_utc", row, answer)

@@ -7,29 +7,6 @@ extension ClusterView {
     package init(asking client: HTTPClient) throws(CommandFailure) {
         self.init(try JSONAnswer(try client.answer(to: Self.request)))
     }
-
-    /// The response and its view, with who answers the leader. An older gateway tells that only in
-    /// its list of members.
-    package static func fetch(_ client: HTTPClient) throws(CommandFailure) -> (
-        JSONAnswer, ClusterView
-    ) {
-        let answer = try JSONAnswer(try client.answer(to: request))
-        var view = ClusterView(answer)
-        if !view.reportsLinks, view.serves,
-            let list = try? JSONAnswer(
-                client.answer(to: HTTPRequest(target: "/v1/cluster/members")))
-        {
-            for member in list.elements("members", list.document.root).compactMap({
-                NodeView.read($0, in: list)
-            }) {
-                guard let index = view.nodes.firstIndex(where: { $0.id == member.id }) else {
-                    continue
-                }
-                view.nodes[index].answersLeader = member.isReachable
-            }
-        }
-        return (answer, view)
-    }
 }
 
 /// The views of a command's gateways, asked in turn until one is good enough.
@@ -66,7 +43,8 @@ package struct ClusterSurvey {
             let client = try HTTPClient([endpoint], token: gateways.token, security: security)
             try arguments.notice.printOnce(for: client, gateways)
             do throws(CommandFailure) {
-                let (answer, view) = try ClusterView.fetch(client)
+                let answer = try JSONAnswer(try client.answer(to: ClusterView.request))
+                let view = ClusterView(answer)
                 reports.append(
                     Report(endpoint: endpoint, client: client, answer: answer, view: view))
                 if isEnough(view) { break }

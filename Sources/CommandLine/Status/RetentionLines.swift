@@ -5,7 +5,7 @@ import Times
 
 /// The lines about retention in `daybook status`, `doctor` and `retention`.
 package enum RetentionLines {
-    /// Empty without a leader, and for servers of older releases.
+    /// Empty without a leader.
     package static func text(_ status: ClusterView) -> String {
         guard let retention = status.retention else { return "" }
         var lines = [headline(summary(retention), retention.schedule)]

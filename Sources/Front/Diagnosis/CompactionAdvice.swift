@@ -28,11 +28,6 @@ package struct CompactionAdvice: StatusObject {
             policy == .expire
             ? "deleting old events (the policy expire) frees space once enough archived ones are older than the period"
             : "to free space, delete old events (the policy expire:DAYS)"
-        if !status.hasRules(.v4) {
-            ifLarger += ", which needs `daybook upgrade finish`"
-        } else if !status.hasRules(.v6), policy == .latest || policy == .newerThan {
-            ifLarger += "; this policy leaves smaller files after `daybook upgrade finish`"
-        }
         if policy != .expire { ifLarger += "; an expired event that is sent again counts as new" }
     }
 

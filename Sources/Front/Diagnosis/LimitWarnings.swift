@@ -6,18 +6,14 @@ package struct LimitWarnings {
     private(set) var warnings: [String] = []
     /// The limits whose use is not known, and why.
     package private(set) var unseen: [String] = []
-    /// Whether `daybook token create` would be refused; nil if the gateway does not say.
-    package private(set) var isAtTokenLimit: Bool?
+    /// Whether `daybook token create` would be refused.
+    package private(set) var isAtTokenLimit: Bool = false
 
     package init(_ status: ClusterView) {
         guard !status.limits.isEmpty else {
-            unseen = [
-                "limits (a gateway reports them from release 0.3.0 on, and only to administrators "
-                    + "of the cluster)"
-            ]
+            unseen = ["limits (a gateway reports them only to administrators of the cluster)"]
             return
         }
-        isAtTokenLimit = false
         for row in status.limits { examine(row) }
     }
 

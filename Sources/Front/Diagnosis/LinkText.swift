@@ -68,20 +68,8 @@ package enum LinkText {
     package static func unknownLinks(_ view: ClusterView) -> String? {
         let pairs = view.pairs(linked: nil)
         guard !pairs.isEmpty else { return nil }
-        let involved = view.nodes.filter { node in
-            pairs.contains { $0.0.id == node.id || $0.1.id == node.id }
-        }
-        let older = involved.filter { $0.uptimeMilliseconds == nil }.map(\.id)
-        let reason =
-            if !view.reportsLinks {
-                "the gateway runs an older release"
-            } else if older.isEmpty {
-                "a node has just started or joined"
-            } else {
-                "\(nodes(older)) \(older.count == 1 ? "runs" : "run") an older release"
-            }
         let list = pairs.map { "\($0.0.id) and \($0.1.id)" }.joined(separator: ", ")
-        return "whether nodes \(list) hear each other (\(reason))"
+        return "whether nodes \(list) hear each other (a node may have just started or joined)"
     }
 
     /// The link's own error as a sentence after a space; empty if there is none.

@@ -73,8 +73,6 @@ struct BackupRecorder: Sendable {
             let client = try HTTPClient(template, cancellation: Wakeup())
             let head = try client.send(request(outcome), idleNanoseconds: Self.waitNanoseconds)
             if head.status == 200 { return printWarning(from: client) }
-            // Older gateways, and clusters whose upgrade is unfinished, keep no record.
-            guard head.status != 404 else { return }
             if head.status == 401, Self.isTimers {
                 Warnings.print(
                     "daybook: to get a new token on the server's host, remove "
@@ -82,7 +80,6 @@ struct BackupRecorder: Sendable {
             }
             let refusal = ServiceRefusal(
                 head, try client.collectBody(limit: HTTPClient.answerLimit))
-            guard refusal.reason != .upgradeUnfinished else { return }
             throw refusal.failure
         } catch {
             guard case .succeeded = outcome else { return }

@@ -103,7 +103,7 @@ struct BackupSource {
         do {
             _ = try repeating { try send(HTTPRequest(method: "POST", target: target)) }
         } catch let refusal as Refused where refusal.status == 404 {
-            // An older gateway or older rules: nothing expires there.
+            // The log has fewer events than the checkpoint, so there is nothing to anchor.
         } catch {
             StandardStream.error.write(
                 "daybook: warning: the backup's checkpoint of \(size) events was not anchored, so it "

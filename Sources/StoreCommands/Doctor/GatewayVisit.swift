@@ -13,8 +13,6 @@ struct GatewayVisit {
     private static let pauseNanoseconds: UInt64 = 250_000_000
     /// Longest silence of a gateway that is asked whether it is ready.
     private static let silenceNanoseconds: UInt64 = 8_000_000_000
-    /// Tokens of a cluster up to release 0.2.0, revoked ones included.
-    private static let olderTokenLimit: Int = 10_000
     /// Days before a token's expiry at which warnings begin, as in the console.
     private static let expiryWarningDays: Int = 14
 
@@ -56,6 +54,7 @@ struct GatewayVisit {
         var diagnosis = DoctorReport(
             serves: examination.takesEvents, findings: examination.findings,
             warnings: examination.warnings)
+        if let warning = view.olderGatewayWarning { diagnosis.warnings.append(warning) }
         // The rest would be waited for in vain.
         if diagnosis.serves { try askFurther(examination, &diagnosis) }
         if diagnosis.serves, view.isClientSecretReadable == true {
@@ -89,10 +88,9 @@ struct GatewayVisit {
         do {
             let tokens: TokenSurvey = try surveyTokens(now: Timestamp.now)
             diagnosis.warnings += tokens.warnings
-            // A cluster that reports no limits counts revoked tokens too.
-            let isAtLimit: Bool = limits.isAtTokenLimit ?? (tokens.all >= Self.olderTokenLimit)
             if tokens.administrators == 1 {
-                diagnosis.warnings += Self.singleToken(isAtLimit: isAtLimit, examination)
+                diagnosis.warnings += Self.singleToken(
+                    isAtLimit: limits.isAtTokenLimit, examination)
             }
         } catch let failure as CommandFailure {
             diagnosis.unseen.append("tokens (\(failure))")
@@ -148,9 +146,7 @@ struct GatewayVisit {
     /// Mail rules or monitors without a gateway to send their mail. Gateways that were not named are
     /// unknown.
     private func mailWarnings(_ examination: ClusterExamination) -> [String] {
-        guard let mail = examination.view.mail else { return [] }
-        // Older gateways do not say whether they need a mail server.
-        guard mail.needsMailServer ?? (mail.alerts > 0 || mail.welcomes),
+        guard examination.view.mail?.needsMailServer == true,
             gateways.endpoints.allSatisfy(lacksMailServer)
         else { return [] }
         return [
@@ -322,7 +318,7 @@ struct GatewayVisit {
         _ endpoint: Endpoint, _ first: ClusterView, _ diagnosis: inout DoctorReport
     ) {
         guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
-            let (_, view) = try? ClusterView.fetch(client)
+            let view = try? ClusterView(asking: client)
         else { return }
         let gateway = (endpoint.url, endpoint.host)
         // The first gateway has these already, if it got this one's report.
@@ -359,7 +355,7 @@ struct GatewayVisit {
         let end = Clock.monotonicNanoseconds() + Self.settleNanoseconds
         var first: ClusterView?
         while true {
-            var view = try ClusterView.fetch(client).1
+            var view = try ClusterView(asking: client)
             let motionless = view.motionless(since: first ?? view)
             first = first ?? view
             let examination = ClusterExamination(view, now: Timestamp.now)
@@ -376,7 +372,6 @@ struct GatewayVisit {
     private struct TokenSurvey {
         /// Administrator tokens that are neither revoked nor expired.
         var administrators: Int = 0
-        var all: Int = 0
         /// One for each token that expires soon.
         var warnings: [String] = []
     }
@@ -386,7 +381,6 @@ struct GatewayVisit {
             byMicroseconds: Self.expiryWarningDays * 86_400 * 1_000_000)
         var survey = TokenSurvey()
         try DirectoryCall.pages("tokens", arguments) { answer, rows in
-            survey.all += rows.count
             for row in rows where answer.text("revoked_at", row) == "-" {
                 let time: String = answer.text("expires_at", row)
                 if let expiry = RFC3339.timestamp(time), expiry < soon {

@@ -40,12 +40,12 @@ enum StopCheck {
         .best.client
         let start = Clock.monotonicNanoseconds()
         client.pause(nanoseconds: settleNanoseconds)
-        let first = try ClusterView.fetch(client).1
+        let first = try ClusterView(asking: client)
         var (previous, badViews) = (first, 0)
         while true {
             client.pause(nanoseconds: pauseNanoseconds)
             let watched = Clock.monotonicNanoseconds() - start
-            let view = try ClusterView.fetch(client).1
+            let view = try ClusterView(asking: client)
             let isFresh = view.clients?.ageMilliseconds ?? 0 < watched / 1_000_000
             let isLast = watched >= (isFresh ? watchNanoseconds : clientCheckNanoseconds)
             let assessment = StopAssessment(

@@ -83,7 +83,7 @@ struct HostAdmission: Sendable {
             do {
                 // Nobody is removed while the time of the last removal is unknown.
                 if guest.lostNode != nil { _ = try removal.get() }
-                try invite(guest, view)
+                try invite(guest)
             } catch { decider.note(guest, obstacle: "\(list.own) cannot invite it: \(error)") }
         }
         if isRestored, decider.isContested {
@@ -139,10 +139,7 @@ struct HostAdmission: Sendable {
         return lastRemoval
     }
 
-    private mutating func invite(_ guest: AdmissionDecider.Guest, _ view: ClusterView) throws {
-        guard view.hasRules(.v6) else {
-            throw CommandFailure(.refused, "the cluster needs `daybook upgrade finish` first")
-        }
+    private mutating func invite(_ guest: AdmissionDecider.Guest) throws {
         let (client, pin) = try connect()
         let members = try token.advising { try client.members() }
         let nodePort = HostNetwork.port(of: list.nodeListen) ?? list.port + 1

@@ -94,11 +94,6 @@ struct HostInvite {
 
     private func checkGuests() throws {
         let members = try Self.token.advising(client.members)
-        guard try client.status().view.hasRules(.v6) else {
-            throw refusal(
-                "the cluster still follows an older release. Install this release on all its hosts, "
-                    + "and run `daybook upgrade finish`")
-        }
         guard
             members.count + guests.count(where: { InvitationIssuer.member($0, in: members) == nil })
                 <= Limits.members

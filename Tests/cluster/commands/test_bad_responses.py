@@ -74,7 +74,7 @@ ENDLESS = {
     "search --count": {"data": {"count": 0, "next": "same"}},
     "token index": {"data": {"results": [], "next": "same"}},
     "hold list": {"holds": [ROW], "more": True},
-    "compact --dry-run": {"segments": [], "next": 0},
+    "compact --dry-run": {"segments": [], "effect": {}, "next": 0},
 }
 
 
@@ -94,6 +94,7 @@ class Responder(http.server.BaseHTTPRequestHandler):
         self.server.requests += 1
         status, response = self.server.respond(self.command, self.path, body, headers)
         self.send_response(status if self.server.requests < REQUEST_LIMIT else 400)
+        self.send_header("Preference-Applied", "handling=strict")
         self.send_header("Daybook-Until", str(LARGEST))
         self.send_header("Content-Length", str(len(response)))
         self.end_headers()

@@ -23,7 +23,6 @@ NOTES = {
     "stated": ["Error 301, tried again", {"outcome": "ok"}],
     "order": [f"{PADDING}Order 48213 for Große Straße", {"parcel": LONG_NUMBER}],
 }
-OLDER_NODE = "The node that leads runs an older release, which does not know this query: upgrade it."
 
 
 def run(unique_id, start, seconds, **more):
@@ -232,45 +231,3 @@ def test_the_live_tail_follows_a_query_and_drops_runs_that_are_over(scene):
     scene.shows("first", "second")
     post("first", "fm1", stop_time="2026-11-24T04:00:00Z")
     scene.shows("second")
-
-
-def older_node(route):
-    """Responds as a gateway does whose leader has no queries, outcomes or empty buckets."""
-    if {"q", "empty_buckets"} & set(route.request.post_data_json or {}):
-        route.fulfill(status=503, json={"code": 503, "status": "not-ready", "message": OLDER_NODE})
-        return
-    body = route.fetch().json()
-    data = body["data"]
-    values = [row for rows in data.get("values", {}).values() for row in rows]
-    for row in (data, *data.get("results", []), *values):
-        for name in [name for name in row if re.match("outcome|failed|median|p95|first_|last_", name)]:
-            del row[name]
-    route.fulfill(json=body)
-
-
-def test_beside_older_nodes_and_gateways_the_page_says_so_and_lists_events(scene):
-    page = scene.page
-    page.route("**/audit_events_fmp/*", older_node)
-    scene.open("script_name:Billing")
-    scene.shows(*NOTES)
-    expect(page.locator("#older")).to_be_visible()
-    expect(page.locator(".facet").first).to_contain_text("Billing")
-    expect(page.locator("tr.failed, .failures, #summary > *")).to_have_count(0)
-    look_for(page, "order 48213")
-    scene.shows("order")
-    expect(page.locator("#older")).to_contain_text("“order 48213” was searched for as one text")
-    look_for(page, "outcome:failed")
-    expect(page.locator("#older")).to_contain_text("ignores “outcome:failed”")
-    scene.shows(*NOTES)
-    scene.take("older-node")
-    page.unroute_all(behavior="ignoreErrors")
-
-    def ignore_query(route):
-        body = route.request.post_data_json or {}
-        route.continue_(post_data={name: value for name, value in body.items() if name != "q"})
-
-    page.route("**/audit_events_fmp/*", ignore_query)
-    scene.open("script_name:Billing", query="outcome:failed")
-    expect(page.locator("#older")).to_contain_text("ignores “outcome:failed”")
-    expect(page.locator(".facet").first).to_be_visible()
-    page.unroute_all(behavior="ignoreErrors")

@@ -304,11 +304,6 @@ def test_incomplete_data_a_broken_chart_and_an_unknown_zone_are_stated(site):
         page.goto(f"{site.url}#/scripts")
         expect(page.locator("body")).to_contain_text("does not know your time zone, Europe/Vienna")
         expect(page.locator("#problems tr")).to_have_count(4)
-        page.route(
-            REPORT, lambda route: route.fulfill(status=503, json={"detail": "A node runs an older release."})
-        )
-        page.reload()
-        expect(page.get_by_role("heading", level=1)).to_have_text("Scripts cannot be shown yet")
 
 
 def create_monitor(site, page):

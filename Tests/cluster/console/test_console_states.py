@@ -69,7 +69,7 @@ class TestSearching:
                 return
             searched = {"events": len(cursors), "of": 10}
             data = {"results": [], "complete": False, "next": str(len(cursors)), "searched": searched}
-            route.fulfill(json={"data": data}, headers={"Daybook-Query-Time": "2026-11-24T00:00:00Z"})
+            route.fulfill(json={"data": data})
 
         page.route(SEARCH, answer)
         page.goto(f"{console.url}#/events?query=line")
@@ -206,32 +206,11 @@ class TestClusterPage:
         expect(page.locator("main")).to_be_focused()
         expect(page).to_have_url(f"{console.url}#/cluster")
 
-    def test_an_older_gateway_without_findings_is_not_called_healthy(self, page, console):
-        cluster = console.cluster.status()
-        del cluster["findings"]
-        page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
-        page.goto("about:blank")
-        page.goto(f"{console.url}#/cluster")
-        expect(page.locator("#status .tasks")).to_contain_text("its problems here. Run daybook doctor")
-        expect(page.locator("#health")).to_contain_text("older release")
-
     def test_durations_are_written_as_the_server_writes_them(self, page, console):
         rows = [line.split(" ", 1) for line in Path(ROOT, "Tests", "durations.txt").read_text().splitlines()]
         page.goto(f"{console.url}#/cluster")
         script = "async (all) => all.map((await import(document.querySelector('link[href$=\"/time.js\"]').href)).duration)"
         assert page.evaluate(script, [int(row[0]) / 1e6 for row in rows]) == [row[1] for row in rows]
-
-    def test_an_older_gateway_without_a_summary_states_no_position(self, page, console):
-        cluster = console.cluster.status()
-        cluster["disks_full"] = True
-        for part in (cluster, *cluster["nodes"]):
-            del part["summary"]
-        page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
-        page.goto("about:blank")
-        page.goto(f"{console.url}#/cluster")
-        expect(page.get_by_role("heading", level=1)).to_have_text("Not accepting events")
-        expect(page.locator("#health")).to_have_text("Not accepting events")
-        expect(page.locator("#hosts .position")).to_have_text(["Position unknown"] * 3)
 
     def test_cut_links_are_named(self, page, console):
         cluster = console.cluster.status()

@@ -123,7 +123,8 @@ class Breaking(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):
-        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 2048\r\n\r\n" + bytes(1024))
+        head = b"HTTP/1.1 200 OK\r\nPreference-Applied: handling=strict\r\nContent-Length: 2048\r\n\r\n"
+        self.wfile.write(head + bytes(1024))
         self.close_connection = True
 
 

@@ -4,9 +4,6 @@ import json
 from urllib.parse import urlencode
 
 import pytest
-from support import releases
-from support.cluster import GATEWAY
-from support.harness import BINARY
 from support.wire import event
 
 INDEX = "/api/v1/audit_events_fmp/index"
@@ -127,22 +124,3 @@ class TestPastMoments:
         server.call("POST", COUNTS, {"as_of": "17s"})
         reads = [row for row in server.replay("resource=administration") if '"17s"' in json.dumps(row)]
         assert [row["action"] for row in reads] == ["audit_events_fmp/index"]
-
-
-@pytest.mark.long_only
-def test_an_older_leader_answers_and_an_older_gateway_is_noticed(start_cluster):
-    older = releases.program(releases.BY_VERSION["0.4.0"])
-    cluster = start_cluster(nodes=1, binary=older)
-    first, _ = cluster.append([ended("a", "failed", 1), ended("a", "ok", 1)])
-    cluster.binaries["cli"] = BINARY
-    past, every = ("--as-of", first["recorded_at"]), ("--revisions", "any")
-    for words in (("search", *past), ("report", *past), ("export", *past), ("search", *every)):
-        done = cluster.run(*words, code=1)
-        assert (done.stdout, f"does not support {words[1]}" in done.stderr) == ("", True)
-    cluster.run("hold", "add", "--case", "tax", "--reason", "audit", "--since", "2020-03", code=1)
-    assert cluster.call("GET", "/v1/case-holds")["case_holds"] == []
-    cluster.binaries[GATEWAY] = BINARY
-    cluster.restart(GATEWAY)
-    cluster.until_ready()
-    assert cluster.run("search", "--count", *FAILED, *past).stdout == "1\n"
-    assert cluster.run("search", "--count", *every).stdout == "2\n"

@@ -260,7 +260,7 @@ class TestQueries:
 
 
 def test_a_replay_keeps_the_moment_of_its_query_when_it_reconnects_and_needs_it_confirmed():
-    """A mock gateway breaks its first response off, and does not confirm the query in its third."""
+    """A mock gateway breaks its first response off, and does not confirm the parameters in its third."""
     moment = "2026-11-24T10:00:00.000000Z"
     asked = []
 
@@ -271,8 +271,9 @@ def test_a_replay_keeps_the_moment_of_its_query_when_it_reconnects_and_needs_it_
             asked.append(parse_qs(urlsplit(self.path).query))
             row = b'{"sequence":%d}\n' % len(asked)
             self.send_response(200)
-            if len(asked) < 3:
-                self.send_header("Daybook-Query-Time", moment)
+            self.send_header("Daybook-Query-Time", moment)
+            if len(asked) < 3 and "handling=strict" in self.headers.get_all("Prefer"):
+                self.send_header("Preference-Applied", "handling=strict")
             self.send_header("Content-Length", str(len(row) + 1))
             self.end_headers()
             self.wfile.write(row)
@@ -290,4 +291,4 @@ def test_a_replay_keeps_the_moment_of_its_query_when_it_reconnects_and_needs_it_
             mock.shutdown()
     assert [each.get("query_time") for each in asked] == [None, [moment], [moment]]
     assert done.stdout == '{"sequence":1}\n{"sequence":2}\n'
-    assert "the gateway runs an older release" in done.stderr
+    assert "it runs an older release, or a proxy removes" in done.stderr

@@ -4,8 +4,6 @@ import contextlib
 import json
 
 import pytest
-from support import releases
-from support.harness import BINARY
 from support.wire import Connection, bearer, event, request_bytes
 
 COUNTS = "/api/v1/audit_events_fmp/counts"
@@ -29,13 +27,13 @@ def reduced(row: dict, names: set[str]) -> dict:
     return {name: value for name, value in row.items() if name in kept}
 
 
-def assert_only_percentiles_go(server, **options) -> None:
+def assert_only_percentiles_go(server) -> None:
     def without(members: dict) -> dict:
         return {name: value for name, value in members.items() if name not in ("median_seconds", "p95_seconds")}
 
     for grouping in (GROUPED, {"by": "script_name"}, {"every": "hour"}):
-        whole = server.ask("POST", COUNTS, grouping, **options).body
-        found = server.ask("POST", COUNTS, grouping | {"percentiles": False}, **options).json
+        whole = server.ask("POST", COUNTS, grouping).body
+        found = server.ask("POST", COUNTS, grouping | {"percentiles": False}).json
         assert b"p95_seconds" in whole and found["data"] == json.loads(whole, object_hook=without)["data"]
 
 
@@ -96,17 +94,3 @@ class TestReduced:
         response = server.ask("POST", COUNTS, {"percentiles": False, "sort.by": "p95"})
         assert (response.status, response.json["errors"][0]["attr"]) == (400, "percentiles")
         assert server.run("report", "days", "--no-percentiles").stdout.split()[-2:] == ["-", "-"]
-
-
-@pytest.mark.long_only
-def test_older_servers_count_without_percentiles_and_refuse_fields(start_cluster):
-    old = releases.program(releases.BY_VERSION["0.4.0"])
-    cluster = start_cluster(nodes=1, binary=old, binaries={"b": BINARY}, election_ms=None, token_flags=())
-    cluster.restart("b")
-    post(cluster, "one", "two", **STOP)
-    assert_only_percentiles_go(cluster, to="b")
-    response = cluster.ask("GET", "/v1/events?fields=posted", to="b")
-    assert response.status == 503 and b"does not know fields" in response.body
-    cluster.binaries["cli"] = BINARY
-    done = cluster.run("replay", "--fields", "posted", code=1)
-    assert "does not support --fields" in done.stderr and not done.stdout

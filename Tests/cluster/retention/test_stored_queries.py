@@ -89,6 +89,7 @@ class FailingProxy(BaseHTTPRequestHandler):
         content = response.body[:-3] if self.path.endswith("/preview") else response.body
         self.send_response(response.status)
         self.send_header("Content-Length", str(len(content)))
+        self.send_header("Preference-Applied", "handling=strict")
         self.send_header("Connection", "close")
         self.end_headers()
         self.wfile.write(content)

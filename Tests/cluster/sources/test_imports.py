@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 from support.harness import FILES
-from support.older_gateway import older_gateway
 from support.program import daybook
 from support.sandbox import HANG_SECONDS
 from support.wire import ask, bearer, event, json_lines
@@ -56,13 +55,6 @@ class Importer:
 @pytest.fixture(scope="class")
 def importer(box):
     return Importer(box)
-
-
-@pytest.fixture(scope="class")
-def to(box):
-    """The flag that sends a command to an older gateway."""
-    with older_gateway(box.port) as url:
-        yield "--to", url
 
 
 class TestDateOrders:
@@ -146,16 +138,6 @@ class TestOpenOrders:
             assert response.header("daybook-date-order") == (query[-3:] or None)
         response = ask(box.port, "POST", "/v1/events?date_order=dym", body, headers, HANG_SECONDS)
         assert (response.status, importer.rows("api")) == (400, []), "an unknown order"
-
-
-class TestOlderGateway:
-    def test_a_checkpoint_gets_a_warning_at_a_gateway_that_names_no_log(self, importer, to):
-        path, checkpoint = importer.file({}), ("--checkpoint", importer.box.root / "named-checkpoint")
-        importer.append(path, *checkpoint).expect(0, "1 recorded")
-        importer.append(path, *checkpoint, *to).expect(0, "the gateway names no log")
-
-    def test_replay_with_a_log_gets_a_warning_at_a_gateway_that_names_no_log(self, importer, to):
-        importer.box.run("replay", *to, "--log", "0" * 32).expect(0, "the gateway names no log")
 
 
 class TestDryRuns:

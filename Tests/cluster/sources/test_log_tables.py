@@ -9,7 +9,6 @@ import subprocess
 import pytest
 from support.guides import guide, replaced
 from support.harness import BINARY
-from support.older_gateway import older_gateway
 from support.sandbox import HANG_SECONDS, Result, Sandbox
 from support.wire import ask, bearer, event, json_lines
 
@@ -99,13 +98,6 @@ class TestTableOfTheGuide:
                 "append", log, *FLAGS, "--no-alerts", "--token-file", box.root / "plain.token", *more
             )
             result.expect(1, "needs a token with events/suppress_alerts")
-        assert rows(box) == []
-
-    def test_no_alerts_records_nothing_at_a_gateway_that_ignores_the_flag(self, box, log, token):
-        with older_gateway(box.port) as url:
-            for more in ((), ("--dry-run",)):
-                result = box.run("append", log, *FLAGS, "--no-alerts", *token, "--to", url, *more)
-                result.expect(1, "too old for --no-alerts")
         assert rows(box) == []
 
     @pytest.mark.usefixtures("log", "token")

@@ -27,6 +27,7 @@ def proxy(server):
                     answers[position] = NOT_READY
             text = b"\n".join(answers)
             self.send_response(response.status)
+            self.send_header("Preference-Applied", "handling=strict")
             if count := response.header("daybook-events"):
                 self.send_header("Daybook-Events", count)
             self.send_header("Content-Length", str(len(text)))

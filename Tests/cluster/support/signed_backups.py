@@ -37,6 +37,7 @@ def proxy(cluster: Cluster, before_manifest: Callable[[], object]) -> Iterator[s
                 pending.pop()()
             response = cluster.ask(self.command, self.path)
             self.send_response(response.status)
+            self.send_header("Preference-Applied", "handling=strict")
             if response.status != 204:
                 self.send_header("Content-Length", str(len(response.body)))
             self.end_headers()

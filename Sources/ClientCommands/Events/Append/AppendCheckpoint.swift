@@ -62,10 +62,6 @@ struct AppendCheckpoint {
         }
         if head?.status != 200 {
             warn("could not be compared with the gateway's log")
-        } else if head.flatMap({ LogName($0) }) == nil {
-            warn(
-                "could not be compared: the gateway names no log (release 0.2 or older). If the "
-                    + "cluster was restored, or is a different one, use --from-line 1")
         }
         return true
     }

@@ -289,12 +289,6 @@ package struct AppendRun: ~Copyable {
             settleFaults()
         }
         try keepCheckpoint(isLast: false)
-        guard !plan.isSuppressionIgnored else {
-            throw CommandFailure(
-                .refused,
-                "a gateway that is too old for --no-alerts took the last events, which may raise "
-                    + "alerts: upgrade it")
-        }
         progress.draw(
             events: totals.events, bytes: reader.consumedBytes, now: Clock.monotonicNanoseconds())
     }

@@ -66,9 +66,7 @@ package struct EventPreview {
             progress.say("waiting: \(Printable.text($0))")
         }
         guard let refusal = response.refusal else { return (response.head, response.body) }
-        let older = CommandFailure(.refused, "the gateway is too old for --dry-run: upgrade it")
-        throw Refused(
-            failure: refusal.code == 405 ? older : refusal.failure, isNotFound: refusal.code == 404)
+        throw Refused(failure: refusal.failure, isNotFound: refusal.code == 404)
     }
 }
 
@@ -86,12 +84,4 @@ extension HTTPRequest {
             target: path + (query.isEmpty ? "" : "?") + query.joined(separator: "&"),
             contentType: "application/x-ndjson", body: body)
     }
-}
-
-extension HTTPResponseHead {
-    /// Whether receipts say if their revision is not current, or compacted. Up to release 0.4 they do not.
-    var marksReceipts: Bool { value("daybook-receipts") != nil }
-
-    /// Whether the gateway used the request's `alerts=false`. Up to release 0.2 it is ignored.
-    var confirmsSuppressedAlerts: Bool { value("daybook-alerts") == "false" }
 }

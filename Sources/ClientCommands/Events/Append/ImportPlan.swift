@@ -30,8 +30,6 @@ struct ImportPlan {
 
     let preview: EventPreview
     var suppressesAlerts: Bool { preview.suppressesAlerts }
-    /// Whether a gateway has ignored `suppressesAlerts`.
-    private(set) var isSuppressionIgnored: Bool = false
     /// Whether the cluster cannot yet correct stored times by what flags state.
     private(set) var isCorrectionIgnored: Bool = false
     /// Whether the file is an export of this cluster that must not be sent to it.
@@ -131,7 +129,7 @@ struct ImportPlan {
         do {
             result = try preview.results(of: [Self.probe(name)], dateOrder: nil).results[0]
         } catch is EventPreview.Refused {
-            // A gateway without dry runs, or a bad token, which the first events will show.
+            // The first events will show what is wrong, such as a bad token.
             return Settings()
         }
         switch result {
@@ -152,15 +150,13 @@ struct ImportPlan {
         let request: HTTPRequest = HTTPRequest.events(
             "/v1/events", body: [], dateOrder: nil, suppressesAlerts: true)
         do {
-            if try preview.exchange(request).head.confirmsSuppressedAlerts { return }
+            _ = try preview.exchange(request)
         } catch let refused as EventPreview.Refused {
             throw CommandFailure(
                 refused.failure.code,
-                "nothing was recorded: --no-alerts needs a token with events/suppress_alerts and "
-                    + "a finished upgrade (\(refused.failure.description))")
+                "nothing was recorded: --no-alerts needs a token with events/suppress_alerts "
+                    + "(\(refused.failure.description))")
         }
-        throw CommandFailure(
-            .refused, "nothing was recorded: the gateway is too old for --no-alerts; upgrade it")
     }
 
     private static func probe(_ application: String) -> [UInt8] {
@@ -347,13 +343,6 @@ struct ImportPlan {
 
     /// Notes what the gateway has ignored.
     mutating func validate(_ head: HTTPResponseHead) {
-        if suppressesAlerts, !head.confirmsSuppressedAlerts { isSuppressionIgnored = true }
-        if isCopy || renewalLabel != nil, !head.marksReceipts {
-            warnings.printOnce(
-                "this cluster does not say which revisions are current or compacted, so its events "
-                    + "may differ from the file. Upgrade it, run `daybook upgrade finish`, and import again"
-            )
-        }
         isCorrectionIgnored = !preview.stated.query.isEmpty && head.value("daybook-corrects") == nil
     }
 

@@ -14,7 +14,7 @@ struct PostedRow {
     /// The `expected_revision` with which the row becomes current.
     private(set) var revisionToReplace: UInt32 = 0
 
-    /// Older servers say nothing about a revision, which then counts as current and readable.
+    /// A revision is current and readable unless its receipt says otherwise.
     init(_ answer: LineAnswer, text: [UInt8] = []) {
         self.answer = answer
         guard let response = try? JSONAnswer(parsing: text),

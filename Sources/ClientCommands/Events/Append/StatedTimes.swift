@@ -1,6 +1,5 @@
 import Bytes
 import CommandLine
-import HTTPWire
 
 /// What flags state about a file's times. Only that corrects the moments of rows that are already there.
 struct StatedTimes {
@@ -31,11 +30,9 @@ struct StatedTimes {
     func requireZone(_ preview: EventPreview) throws {
         guard zone != nil else { return }
         do {
-            let head = try preview.results(of: [], dateOrder: nil).head
-            if head.value("daybook-time-zone") != nil { return }
+            _ = try preview.results(of: [], dateOrder: nil)
         } catch let refused as EventPreview.Refused {
             throw refused.failure
         }
-        throw CommandFailure(.refused, "the gateway is too old for --time-zone: upgrade it")
     }
 }

@@ -45,8 +45,6 @@ export class Refusal extends Error {
     this.requestID = requestID;
     this.patience = patience;
   }
-
-  get isFromOlderRelease() { return this.reason === "older-release"; }
 }
 
 /**
@@ -115,13 +113,7 @@ export async function send(path, options = {}) {
       if (age) session.heardAt = new Date(Date.now() - Number(age) * 1000);
       if (response.ok) {
         log ||= response.headers.get("Daybook-Log") ?? "";
-        // Erasures by query send no such header, and older gateways lack their routes.
-        const confirmations = [query && !path.startsWith("/v1/erasures/") && "Daybook-Query-Time", parameter("as_of") && "Daybook-As-Of", parameter("revisions") === "any" && "Daybook-Revisions",
-          parameter("written_by") && "Daybook-Written-By"];
-        if (confirmations.every((header) => !header || response.headers.has(header))) return response;
-        // Behind a load balancer, an older gateway may respond and ignore these parameters.
-        await response.body?.cancel();
-        throw Object.assign(new Refusal(503, "not-ready", "This server runs an older release, which cannot do this search."), { reason: "older-release" });
+        return response;
       }
       const refusal = await readRefusal(response, query);
       if (refusal.code === "other-log") return stopAtOtherLog();
@@ -182,9 +174,6 @@ async function request(path, options, token) {
   }
 }
 
-/** Gateways before 0.4.0 send no `reason`. */
-const OLD_WORDINGS = [["upgrade finish", "upgrade-unfinished"], ["older release", "older-release"]];
-
 /**
  * What stands before the cause, for parameters whose names no form shows.
  * @type {Record<string, string>}
@@ -209,7 +198,7 @@ async function readRefusal(response, query) {
   const message = faults.join(" ") || body.detail || body.message || `The server answered with the error ${response.status}.`;
   const refusal = new Refusal(response.status, body.status && isNaN(body.status) ? body.status : body.title ?? "",
     message, body.request_id, patience);
-  refusal.reason = body.reason ?? (response.status === 503 && OLD_WORDINGS.find(([words]) => message.includes(words))?.[1] || "");
+  refusal.reason = body.reason ?? "";
   refusal.fault = body.errors?.[0];
   const error = body.errors?.find((/** @type {Row} */ fault) => fault.attr === "q");
   if (error) refusal.queryError = { ...error, query };

@@ -7,12 +7,12 @@ import { whole } from "./time.js";
 /** @typedef {import("./api.js").Row} Row */
 
 /**
- * Only the cluster's administrators get `alerting` and `backups`.
+ * Only the cluster's administrators get `backups`.
  * @param {Row} cluster
  */
-export function backupList({ alerting, backups, findings = [] }) {
-  if (!alerting) return [];
-  return [backups?.destinations.length > 0 && make("ul", { class: "tasks" }, backups.destinations.map((/** @type {Row} */ place) => item(place, findings))),
+export function backupList({ backups, findings }) {
+  if (!backups) return [];
+  return [backups.destinations.length > 0 && make("ul", { class: "tasks" }, backups.destinations.map((/** @type {Row} */ place) => item(place, findings))),
     ...remarks(backups).map((text) => make("p", null, withCode(text)))];
 }
 
@@ -24,9 +24,8 @@ export function lastBackup({ backups }) {
   return /** @type {Row[]} */ (backups?.destinations ?? []).filter((place) => place.succeeded_at).sort((a, b) => b.succeeded_at.localeCompare(a.succeeded_at))[0];
 }
 
-/** @param {Row | undefined} backups @returns {string[]} */
+/** @param {Row} backups @returns {string[]} */
 function remarks(backups) {
-  if (!backups) return ["Backups appear here after `daybook upgrade finish`."];
   if (!backups.watched) return ["Daybook does not report missing, failed or late backups. To turn that on, run `daybook settings watch_backups=true`."];
   if (backups.destinations.length || backups.advice.length) return backups.advice;
   return [`No backup is on record${backups.restored_at ? " since the restore" : backups.recorded_since ? " since the upgrade" : ""}.`];

@@ -3,7 +3,7 @@
 import { search, session } from "./api.js";
 import { make, plural, withWholeDurations } from "./dom.js";
 import { readOneNode } from "./outage.js";
-import { isFailed, lacksOutcome } from "./outcome.js";
+import { isFailed } from "./outcome.js";
 import { eventAddress, hasEnded, took } from "./rows.js";
 import { duration, moment } from "./time.js";
 
@@ -66,7 +66,7 @@ export function runBars(row, earlier) {
     if (hasEnded(run)) bar.style.height = `${longest ? Math.round((Math.max(run.duration_seconds ?? 0, 0) / longest) * 100) : 0}%`;
     return make("li", null, bar);
   });
-  const outcomes = [runs.some(lacksOutcome) ? "Outcomes unknown" : failures ? `${failures} failed` : "None failed", open && `${open} not finished`];
+  const outcomes = [failures ? `${failures} failed` : "None failed", open && `${open} not finished`];
   return make("figure", { class: "runs" }, make("ol", { "aria-label": "Durations of this run and earlier ones" }, bars), make("figcaption", null,
     make("span", null, `Durations of this run and ${plural(earlier.length, "earlier run")} on ${row.host_name}`), make("span", null, outcomes.filter(Boolean).join(", "))));
 }

@@ -10,7 +10,6 @@ import { plural } from "./dom.js";
  * @property {number} erased how many of them were erased
  * @property {number} notifications
  * @property {Row[]} remaining
- * @property {boolean} canErase
  * @property {string} unchecked why the records were not searched
  * @property {number} logIndex
  */
@@ -26,13 +25,13 @@ const NAMED_USERS = 20;
  */
 export async function searchRecords(query, reason, signal) {
   /** @type {Quotes} */
-  const quotes = { records: [], erased: 0, notifications: 0, remaining: [], canErase: true, unchecked: "", logIndex: 0 };
+  const quotes = { records: [], erased: 0, notifications: 0, remaining: [], unchecked: "", logIndex: 0 };
   for (let from = 0; typeof from === "number";) {
     let page;
     try {
       page = await ask("/v1/erasures/records", { body: { q: query, reason, dry_run: !reason, from }, signal });
     } catch (error) {
-      if (!(error instanceof Refusal) || ![400, 403, 404].includes(error.status)) throw error;
+      if (!(error instanceof Refusal) || ![400, 403].includes(error.status)) throw error;
       return { ...quotes, unchecked: error.message };
     }
     if (page.next !== null && page.next <= from) throw new Error("The search of the activity records makes no progress.");
@@ -40,7 +39,6 @@ export async function searchRecords(query, reason, signal) {
     quotes.remaining.push(...page.remaining);
     quotes.erased += page.erased ?? 0;
     quotes.notifications += page.notifications ?? 0;
-    quotes.canErase = page.can_erase;
     quotes.logIndex = Math.max(quotes.logIndex, page.log_index ?? 0);
     from = page.next;
   }
@@ -77,15 +75,14 @@ function holderText({ kind, name, application }) {
  * A sentence for everything that keeps the text.
  * @param {Quotes} quotes
  */
-export function remainingTexts({ remaining, canErase, unchecked }) {
+export function remainingTexts({ remaining, unchecked }) {
   /**
    * The sequences of records, by their action and why they stay.
    * @type {Map<string, Set<number>>}
    */
   const groups = new Map();
   for (const record of remaining.filter(({ kind }) => kind === "record")) {
-    const cause = record.awaits_upgrade ? "which can be erased after `daybook upgrade finish`"
-      : record.spared ? "with only a part of the search: `daybook erase --search` with that part erases them" : "which cannot be erased";
+    const cause = record.spared ? "with only a part of the search: `daybook erase --search` with that part erases them" : "which cannot be erased";
     const key = `${record.name}\n${cause}`;
     groups.set(key, (groups.get(key) ?? new Set()).add(record.sequence));
   }
@@ -95,6 +92,5 @@ export function remainingTexts({ remaining, canErase, unchecked }) {
   });
   const holders = new Set(remaining.filter(({ kind }) => kind !== "record").map(holderText));
   return [...[...holders, ...records].map((text) => `The text stays in ${text}.`),
-    ...canErase ? [] : ["Until `daybook upgrade finish`, the text stays in any activity record, deleted subscription or sink, and earlier alert rule that has it."],
     ...unchecked ? [`The text may stay in Daybook's activity records, which could not be searched. ${unchecked}`] : []];
 }

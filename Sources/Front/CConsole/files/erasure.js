@@ -23,7 +23,6 @@ import { whole } from "./time.js";
  * @property {string[]} held found, and left alone
  * @property {string} query empty for a list of ids
  * @property {Quotes | null} quotes null if the records were not to be searched
- * @property {boolean} usesBatches
  * @property {boolean} hasCompacted whether the query could not be tested on some revisions
  * @typedef {object} Result
  * @property {number} erased
@@ -71,7 +70,7 @@ async function preview(given, report, signal) {
     findHeld([...events.keys()], signal), ask("/v1/cluster", { signal }), readAuthority(signal)]);
   const heldIDs = new Set(holds.held.map((row) => row.unique_id));
   /** @type {Plan} */
-  const plan = { query, quotes, hasCompacted, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4),
+  const plan = { query, quotes, hasCompacted, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)),
     copies: `${OTHER_COPIES} ${cluster.backups?.erasure_note ?? UNKNOWN_BACKUPS}` };
   const records = plan.held.length ? "" : erasableText(quotes);
   const missing = listed.filter((id) => !events.has(id));
@@ -90,13 +89,13 @@ async function preview(given, report, signal) {
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["Daybook also keeps old copies of your alert settings. To erase the text there, use the command `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "Erasing cannot be undone. The IDs stay closed for good: later changes to these events are not recorded, and neither is another import of them.",
-    quotes?.canErase && !quotes.unchecked && !plan.held.length && "Your current alert settings stay as they are, but earlier ones that mention this text are erased.",
+    quotes && !quotes.unchecked && !plan.held.length && "Your current alert settings stay as they are, but earlier ones that mention this text are erased.",
     query ? "Events that arrive after this preview are not erased." : "Daybook's records of searches may still have a person's name. Erasing “By search” removes those too, and every event with that name that is not on hold.",
     plan.copies], "soft")] };
 }
 
 /** @param {Quotes | null} quotes */
-const erasableText = (quotes) => (quotes?.canErase ? recordsText(quotes.records.length, quotes.notifications) : "");
+const erasableText = (quotes) => (quotes ? recordsText(quotes.records.length, quotes.notifications) : "");
 
 /**
  * Who looked for an event that has to stay is part of its history.
@@ -151,14 +150,14 @@ function confirmation(plan, texts) {
 }
 
 /** @param {Plan} plan @param {string} reason @param {Report} report @returns {Promise<Result>} */
-async function eraseEvents({ ids, usesBatches }, reason, report) {
+async function eraseEvents({ ids }, reason, report) {
   /** @type {Result} */
   const result = { erased: 0, records: "", logIndex: 0, refused: [], warnings: [], failure: "" };
-  for (let start = 0, size = usesBatches ? BATCH_IDS : 1; start < ids.length && !result.failure; start += size) {
-    const batch = ids.slice(start, start + size);
+  for (let start = 0; start < ids.length && !result.failure; start += BATCH_IDS) {
+    const batch = ids.slice(start, start + BATCH_IDS);
     report(`Erased ${result.erased} of ${plural(ids.length, "event")}. Keep this tab open.`);
     try {
-      const response = await (usesBatches ? ask("/v1/erasures/batch", { body: { unique_ids: batch, reason } }) : eraseOne(batch[0], reason));
+      const response = await ask("/v1/erasures/batch", { body: { unique_ids: batch, reason } });
       for (const row of response.results) {
         if (row.outcome === "erased") result.erased += 1; else result.refused.push(`${row.unique_id}: ${row.detail}`);
       }
@@ -169,20 +168,6 @@ async function eraseEvents({ ids, usesBatches }, reason, report) {
     }
   }
   return result;
-}
-
-/**
- * Before the upgrade is finished there are no batches. This responds like one.
- * @param {string} id @param {string} reason @returns {Promise<Row>}
- */
-async function eraseOne(id, reason) {
-  try {
-    const response = await ask("/v1/erasures", { body: { unique_id: id, reason } });
-    return { ...response, results: [{ outcome: "erased" }] };
-  } catch (error) {
-    if (![403, 404, 409].includes(/** @type {Row} */ (error).status)) throw error;
-    return { results: [{ unique_id: id, detail: errorText(error) }] };
-  }
 }
 
 /** @param {Plan} plan @param {string} reason @param {Result} result */
@@ -201,7 +186,7 @@ async function eraseRecords(plan, reason, result) {
       return;
     }
     const done = await searchRecords(query, reason);
-    const held = done.canErase ? done.records.length - done.erased : 0;
+    const held = done.records.length - done.erased;
     result.records = recordsText(done.erased, done.notifications);
     result.logIndex = Math.max(result.logIndex, done.logIndex);
     result.warnings = [...held ? [`The text stays in ${plural(held, "record")} about events under a legal hold.`] : [], ...remainingTexts(done), ...done.unchecked ? [OLD_ALERTS_STAY] : []];

@@ -6,7 +6,7 @@ import { askForFilter } from "./filter.js";
 import { errorText } from "./forms.js";
 import { Overview } from "./overview.js";
 import { isEdge, periodChoice } from "./period.js";
-import { address, asOf, bodyParameters, chip, isAsOf, readQuery, removing, validate, withTypedText, withoutLanguage, words } from "./query.js";
+import { address, asOf, chip, isAsOf, readQuery, removing, validate, withTypedText, words } from "./query.js";
 import { Results } from "./results.js";
 import { eventRow, eventTable } from "./rows.js";
 import { savedSearches } from "./saved.js";
@@ -42,7 +42,7 @@ export async function showEvents(parameters, signal) {
   document.title = `${query.text || "Events"} – Daybook`;
   if (parameters.has("around")) return showNeighbours(query, Number(parameters.get("around")), signal);
   try {
-    return await showHits(query, query, "", signal);
+    return await showHits(query, signal);
   } catch (error) {
     if (!(error instanceof Refusal) || signal.aborted) throw error;
     const corrected = error.queryError && withNotesField(query, error.queryError);
@@ -56,10 +56,7 @@ export async function showEvents(parameters, signal) {
     }
     // The form stays, so that the moment can be changed or removed.
     if (asOf(query)) return find("main").replaceChildren(...head(query, false), make("p", { class: "warn", role: "alert" }, errorText(error)));
-    if (!error.isFromOlderRelease || !bodyParameters(query).q) throw error;
-    const { query: simple, phrase, dropped } = withoutLanguage(query);
-    return showHits(query, simple, `It can search only for plain text.${phrase && ` “${phrase}” was searched for as one text.`}${
-      dropped.length ? ` The list below ignores “${dropped.join(" ")}”.` : ""}`, signal);
+    throw error;
   }
 }
 
@@ -74,15 +71,12 @@ function withNotesField(query, { query: text, position, suggestion = "" }) {
   return `${NOTES_PREFIX}${rest}`.startsWith(suggestion) && !rest.startsWith(NOTES_PREFIX) ? { ...query, text: `${before}${NOTES_PREFIX}${rest}` } : undefined;
 }
 
-/**
- * @param {Query} asked what the form shows @param {Query} query what is searched for
- * @param {string} warning why the two differ @param {AbortSignal} signal
- */
-async function showHits(asked, query, warning, signal) {
+/** @param {Query} query @param {AbortSignal} signal */
+async function showHits(query, signal) {
   const results = new Results(query, signal);
   const overview = new Overview(query, results, signal);
   const live = may("events/replay") && !session.asksOneNode && !asOf(query) && liveButton(query, results, signal);
-  find("main").replaceChildren(...head(asked, live), olderWarning(warning), pastBanner(asked), tokenBanner(asked), results.remark, overview.figure, overview.summary,
+  find("main").replaceChildren(...head(query, live), pastBanner(query), tokenBanner(query), results.remark, overview.figure, overview.summary,
     make("div", { class: "columns" }, overview.facets.element, results.element));
   await validate(query, signal);
   if (session.asksOneNode && !asOf(query)) {
@@ -110,15 +104,6 @@ function pastBanner(query) {
   return make("p", { id: "past", class: "banner", role: "status" },
     make("span", null, make("b", null, `Events ${words(filter)}.`), " Later changes and imports are left out. An event's own page shows it as it is now."),
     make("a", { class: "button", href: address(removing(query, filter)) }, "Back to now"));
-}
-
-/**
- * Hidden without a text, until a row lacks its outcome.
- * @param {string} text
- */
-function olderWarning(text) {
-  return make("p", { id: "older", class: "banner", role: "status", hidden: !text },
-    make("span", null, make("b", null, "A server runs an older version of Daybook."), ` ${text} Failed runs may not be marked until it is upgraded.`));
 }
 
 /**

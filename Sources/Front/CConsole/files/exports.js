@@ -91,8 +91,6 @@ async function save(selection, name, choice, tell, signal) {
   if (choice.format === "csv") asked.set("columns", "outcome,reason");
   if (isTar(choice)) tell("Daybook is signing the archive, which can take a minute."); else asked.set("revisions", choice.revisions);
   const response = await send(`/v1/export?${asked}`, { signal, headers: { Prefer: "wait=90" } });
-  // Behind a load balancer, an older gateway may answer and ignore the parameter.
-  if (isComplete && !response.headers.has("Daybook-Complete")) throw new Error("A server runs an older version of Daybook, which cannot make this kind of file.");
   const parts = await receive(response, (bytes) => tell(`${(bytes / 1e6).toFixed(1)} MB so far`));
   const totals = isTar(choice) ? null : readTotals(await new Blob(parts).slice(-END_BYTES).text(), choice.format);
   offer(name, parts);
@@ -201,7 +199,7 @@ export async function showExport(parameters, signal) {
   await update();
 }
 
-/** @typedef {{ rows: number, left_out?: { compacted: number, erased: number, expired?: number }, expired?: { in_period?: boolean }, may_lack?: string[], isCut?: boolean }} Totals */
+/** @typedef {{ rows: number, left_out: { compacted: number, erased: number, expired?: number }, expired?: { in_period?: boolean }, may_lack?: string[], isCut?: boolean }} Totals */
 
 /**
  * What the last line of a file says. Throws if that line is missing.
@@ -215,7 +213,7 @@ function readTotals(end, format) {
   const table = format === "csv" ? /^"(End of the export|To be continued): (\d+) row/.exec(line) : null;
   if (!table) throw new Error("The download was interrupted, so no file was saved. Try again.");
   const [, compacted = 0, erased = 0, expired = 0] = /(\d+) compacted, (\d+) erased(?:, (\d+) expired)?/.exec(line) ?? [];
-  const counts = line.includes("did not count") ? undefined : { compacted: Number(compacted), erased: Number(erased), expired: Number(expired) };
+  const counts = { compacted: Number(compacted), erased: Number(erased), expired: Number(expired) };
   return { rows: Number(table[2]), left_out: counts, expired: { in_period: line.includes("may have expired") },
     may_lack: line.includes("erased after that moment") ? ["erased"] : [], isCut: table[1] === "To be continued" };
 }
@@ -223,7 +221,6 @@ function readTotals(end, format) {
 /** @param {Totals} totals */
 function describeMissing({ left_out: counts, expired, may_lack: reasons, isCut }) {
   if (isCut) return "The file is incomplete: it has reached the row limit of a spreadsheet. Export shorter periods, or as JSON.";
-  if (!counts) return "A server runs an older version of Daybook, which cannot tell whether removed events are missing from the file.";
   const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => `${count.toLocaleString("en")} ${REMOVALS[kind]}`);
   if (reasons?.includes("erased") && !kinds.length) return "The file may be incomplete: events were erased after that moment.";
   if (expired && expired.in_period !== false && !kinds.length) return "The file may be incomplete: events of this period may have been deleted because of their age.";

@@ -1,4 +1,4 @@
-// What the gateway says of the cluster's health. Behind a load balancer, an older gateway may respond, which says less.
+// What the gateway says of the cluster's health.
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -9,11 +9,10 @@ export const acceptsEvents = (cluster) => cluster.serves && !cluster.disks_full 
 export const summaryOf = (cluster) => cluster.summary ?? { headline: acceptsEvents(cluster) ? "Accepting events" : "Not accepting events", outlook: "" };
 
 /**
- * The gateway's findings and warnings. An older gateway sends none, which must not pass for health.
+ * The gateway's findings and warnings.
  * @param {Row} cluster @returns {Row[]}
  */
 export function tasks({ findings, warnings = [], nodes }) {
-  if (!findings) return [{ problem: "This server runs an older release, which cannot report its problems here.", command: "daybook doctor" }];
   return [...nodes.length === 1 ? findings.map(withoutNode) : findings, ...warnings.map((/** @type {string} */ problem) => ({ problem }))];
 }
 

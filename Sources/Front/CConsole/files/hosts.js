@@ -10,15 +10,9 @@ import { size } from "./space.js";
 /** @param {number[]} ids */
 export const nodeList = (ids) => `node${ids.length > 1 ? "s" : ""} ${ids.join(", ").replace(/, (\d+)$/, " and $1")}`;
 
-/**
- * The node's state in the gateway's words. An older gateway has none.
- * @param {Row} node @returns {{ state: string, position: string, note?: string, space?: string }}
- */
-export const nodeSummary = (node) => node.summary ?? { state: !node.reachable ? "Not reached" : node.role === "leader" ? "Leader" : "Running", position: "Position unknown" };
-
 /** @param {Row} node @param {Row} cluster @param {Row[]} tasks */
 function card(node, cluster, tasks) {
-  const { state, position, note, space } = nodeSummary(node);
+  const { state, position, note, space } = node.summary;
   const [isSingle, isLeader] = [cluster.nodes.length === 1, node.id === cluster.leader];
   const isFaulty = node.reachable ? node.answers_leader === false : !node.invited;
   const facts = [!isSingle && make("span", null, node.address), space && make("span", { class: node.disk_low && "bad" }, `Free: ${space}`)];

@@ -4,7 +4,7 @@ import { ask } from "./api.js";
 import { lastBackup } from "./backups.js";
 import { make, plural, sized } from "./dom.js";
 import { errorText } from "./forms.js";
-import { nodeList, nodeSummary } from "./hosts.js";
+import { nodeList } from "./hosts.js";
 import { table } from "./lists.js";
 import { isLagging, revisionsBehind } from "./readers.js";
 import { updateChildren } from "./refresh.js";
@@ -77,12 +77,12 @@ const behindText = (behind) => (behind > 0 ? `${plural(behind, "revision")} behi
  * @param {Row[]} nodes @returns {Lane[]}
  */
 function nodeLanes(nodes) {
-  const key = (/** @type {Row} */ node) => `${node.confirmed_sequence} ${nodeSummary(node).position}`;
+  const key = (/** @type {Row} */ node) => `${node.confirmed_sequence} ${node.summary.position}`;
   return [...new Set(nodes.map(key))].map((shared) => {
     const group = nodes.filter((node) => key(node) === shared);
     const name = nodes.length === 1 ? "This host" : group.length === nodes.length ? "All nodes"
       : group.length > 4 ? `${group.length} nodes` : `N${nodeList(group.map((node) => node.id)).slice(1)}`;
-    return { name, kind: "node", text: nodeSummary(group[0]).position.replace(/^Has/, group.length > 1 ? "Have" : "Has"), next: group[0].confirmed_sequence };
+    return { name, kind: "node", text: group[0].summary.position.replace(/^Has/, group.length > 1 ? "Have" : "Has"), next: group[0].confirmed_sequence };
   });
 }
 

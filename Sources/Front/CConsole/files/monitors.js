@@ -13,7 +13,7 @@ import { problemCount } from "./problem-count.js";
 import { timeElement } from "./problems.js";
 import { address } from "./query.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
-import { explainOlderRelease, hasSeveralApplications, notice, readReport } from "./script-data.js";
+import { hasSeveralApplications, notice, readReport } from "./script-data.js";
 import { may } from "./session.js";
 import { targetSection } from "./targets.js";
 
@@ -54,7 +54,7 @@ export async function showMonitors(_, signal) {
       targetSection(available, reload), mailSection(mail, available, reload),
       closed.incidents.length > 0 && [title("Closed alerts"), incidentTable("closed-incidents", "Closed alerts", closed.incidents, page), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
   };
-  const first = await read().catch((error) => explainOlderRelease(error, "Alerts"));
+  const first = await read();
   if (!first) return;
   draw(first);
   find("main").replaceChildren(head, keepFresh(reload, signal), body);

@@ -14,12 +14,6 @@ const BLANKS = ["", "0", "null", "false", "[]", "{}"];
 /** @param {Row} row */
 export function isFailed(row) { return row.outcome === "failed"; }
 
-/**
- * Whether it comes from a release that has no outcomes.
- * @param {Row} row
- */
-export function lacksOutcome(row) { return row.script_name !== undefined && row.outcome === undefined; }
-
 /** @param {string} source @returns {string} */
 const textOf = (source) => (source.startsWith('"') ? JSON.parse(source) : source);
 
@@ -60,7 +54,6 @@ export function isPartOfReason(name) { return [...ERROR_NAMES, ...MESSAGE_NAMES]
  * @param {Row} row
  */
 export function explainOutcome(row) {
-  if (lacksOutcome(row)) return ["unknown", make("small", null, "A server runs an older version of Daybook, which cannot tell.")];
   const word = make("b", { class: isFailed(row) ? "bad" : null }, row.outcome === "running" ? "not finished" : row.outcome);
   if (row.outcome_rule === "text") {
     return [word, make("small", null, "This is a guess, because a note has a word such as “error”. If it is wrong, have the script add the note ", make("code", null, '{"outcome":"ok"}'), ".")];

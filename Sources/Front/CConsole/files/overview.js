@@ -91,11 +91,10 @@ export class Overview {
 }
 
 /**
- * Failures and durations of the counted events. Older releases count neither.
+ * Failures and durations of the counted events.
  * @param {Query} query @param {Sums} sums
  */
 function figures(query, { failed, median_seconds: median, p95_seconds: p95 }) {
-  if (failed === undefined) return [];
   return [
     failed ? make("a", { class: "bad", href: address(adding(query, "outcome:failed")) }, `${failed.toLocaleString("en")} failed`) : make("span", null, "None failed"),
     median === undefined ? "" : make("span", null, "typical duration: ", make("b", null, duration(median))),

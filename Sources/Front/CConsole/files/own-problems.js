@@ -28,7 +28,6 @@ export function ownProblemsSection() {
 
 /** @param {Row} alerting @param {boolean} sendsMail */
 function recipientsText({ notify, notify_is_default: isDefault }, sendsMail) {
-  if (!notify) return "Nobody is told until you run `daybook upgrade finish`.";
   if (!notify.length) return isDefault ? "Nobody is told yet. Choose somebody here, or turn on alerts for all scripts." : "Nobody is told: these messages are turned off.";
   const names = notify.map((/** @type {string} */ target) => (isChatTarget(target) ? targetName(target.split(":")[0], target.split(":")[1]) : target));
   return `A problem that lasts a minute, such as a full disk, is sent to ${names.join(", ")}. So is its end.${

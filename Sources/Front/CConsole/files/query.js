@@ -184,18 +184,6 @@ export async function validate(query, signal) {
 }
 
 /**
- * What an older release can do of a search. Plain words become one literal text; `dropped` has what is left out.
- * @param {Query} query @returns {{ query: Query, phrase: string, dropped: string[] }}
- */
-export function withoutLanguage(query) {
-  const { filters, terms } = translate(query);
-  const words = readTerms(query.text);
-  const isPlain = words.every((term) => !term.field && !term.isNegated) && !/\b(OR|AND)\b/.test(query.text) && !filters.some((filter) => filter.startsWith("text:"));
-  const phrase = isPlain ? words.map((term) => term.parts.join("")).join(" ").trim() : "";
-  return { query: { text: "", columns: query.columns, filters: phrase ? [...filters, `text:${phrase}`] : filters }, phrase, dropped: [phrase ? "" : query.text, ...terms].filter(Boolean) };
-}
-
-/**
  * A replay has every revision that matches, so it cannot show that a run has stopped matching. If the search asks for
  * runs that are not over, this wider one has their later revisions.
  * @param {Query} query @returns {Query | undefined}

@@ -5,7 +5,6 @@ import { askForColumns } from "./columns.js";
 import { copy, make, plural } from "./dom.js";
 import { earlierMatches, searchesEarlierVersions } from "./earlier-matches.js";
 import { readOneNode } from "./outage.js";
-import { lacksOutcome } from "./outcome.js";
 import { isEdge, lastDays, periodWords } from "./period.js";
 import { adding, address, asOf, bodyParameters, removing, words } from "./query.js";
 import { eventRow, eventTable } from "./rows.js";
@@ -161,7 +160,6 @@ export class Results {
     if (this.body.inert) this.body.replaceChildren();
     this.body.inert = false;
     this.body.classList.remove("old");
-    if (rows.some(lacksOutcome)) document.getElementById("older")?.removeAttribute("hidden");
     this.#sample = [...this.#sample, ...rows].slice(0, NEXT_PAGE);
     this.body.append(...rows.map((row) => eventRow(row, this.#query)));
   }

@@ -1,7 +1,7 @@
 // What the pages about scripts share: requests, names, rows, and notices about gaps in the data.
 
-import { Refusal, ask } from "./api.js";
-import { find, make } from "./dom.js";
+import { ask } from "./api.js";
+import { make } from "./dom.js";
 import { explainIfSlow } from "./slow-reports.js";
 import { currentZone, shownClock, whole } from "./time.js";
 
@@ -14,20 +14,6 @@ import { currentZone, shownClock, whole } from "./time.js";
 export function readReport(path, parameters, signal) {
   const query = Object.entries({ ...parameters, time_zone: currentZone() }).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
   return explainIfSlow(ask(`${path}?${query.join("&")}`, { signal }), signal);
-}
-
-/**
- * Shows that a page needs an upgrade, if that is what the error means, and rethrows it otherwise.
- * @param {unknown} error @param {string} title
- */
-export function explainOlderRelease(error, title) {
-  if (!(error instanceof Refusal)) throw error;
-  const isUnfinished = error.reason === "upgrade-unfinished";
-  if (!isUnfinished && !error.isFromOlderRelease && error.status !== 404) throw error;
-  find("main").replaceChildren(make("div", { class: "empty" }, make("h1", null, `${title} cannot be shown yet`),
-    make("p", null, isUnfinished ? ["This page works once the upgrade is finished with ", make("code", null, "daybook upgrade finish"), "."]
-      : "This page works once Daybook is upgraded on all its servers."),
-    make("p", { class: "actions" }, make("a", { class: "button", href: "#/events" }, "Show the events"))));
 }
 
 /** @param {string} text */

@@ -8,7 +8,7 @@ import { ProblemList, findings, timeElement } from "./problems.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { eventAddress } from "./rows.js";
 import { alertReader, alertSection } from "./script-alerts.js";
-import { explainOlderRelease, gapNotices, lastRunRemark, linkedRow, nameOf, outcomeWord, readReport, scheduleText } from "./script-data.js";
+import { gapNotices, lastRunRemark, linkedRow, nameOf, outcomeWord, readReport, scheduleText } from "./script-data.js";
 import { runsAddress } from "./script-links.js";
 import { duration } from "./time.js";
 
@@ -33,7 +33,7 @@ export async function showScript(parameters, signal) {
   };
   const reload = async () => { const report = await read(); if (report) draw(report); };
   const problems = new ProblemList(reload, false);
-  const first = await read().catch((error) => (error instanceof Refusal && error.code === "no-such-script" ? showMissing(wanted, error.message) : explainOlderRelease(error, "This script")));
+  const first = await read().catch((error) => (error instanceof Refusal && error.code === "no-such-script" ? showMissing(wanted, error.message) : Promise.reject(error)));
   if (!first) return;
   draw(first);
   find("main").replaceChildren(make("p", null, make("a", { href: "#/scripts" }, "← Scripts")), head, keepFresh(reload, signal), problems.undoBanner, body);

@@ -10,7 +10,7 @@ import { failureReader, failureSection, failuresAddress } from "./recent-failure
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { eventAddress } from "./rows.js";
 import {
-  explainOlderRelease, gapNotices, hasSeveralApplications, lastRunRemark, linkedRow, nameOf, notice, outcomeWord, placeOf, readReport, scheduleSource, scheduleText,
+  gapNotices, hasSeveralApplications, lastRunRemark, linkedRow, nameOf, notice, outcomeWord, placeOf, readReport, scheduleSource, scheduleText,
 } from "./script-data.js";
 import { scriptAddress, scriptKey } from "./script-links.js";
 import { may, who } from "./session.js";
@@ -47,7 +47,7 @@ export async function showScripts(parameters, signal) {
   };
   const reload = async () => { const report = await read(); if (report) draw(report); };
   const problems = new ProblemList(reload, true);
-  const first = await read().catch((error) => explainOlderRelease(error, "Scripts"));
+  const first = await read();
   if (!first) return;
   if (mayOpen("welcome") && isEmptyStore(first, filter) && !first.expired && !first.may_lack && location.hash.length <= "#/".length) return location.replace("#/welcome");
   const apply = async () => {

@@ -51,8 +51,7 @@ export async function followCluster(take, fail, signal) {
   while (!signal.aborted) {
     let isDone = false;
     const cluster = await ask("/v1/cluster", { signal }).catch((error) => { if (!signal.aborted) fail(`${errorText(error)} Trying again.`); });
-    // Behind a load balancer, an older gateway may answer, which does not say.
-    if (cluster?.old_files) {
+    if (cluster) {
       const files = readFiles(cluster, seen);
       isDone = take(cluster, files);
       if (isDone && !files.silent.length) return;

@@ -78,11 +78,11 @@ function toBars(query, buckets, isWhole) {
 }
 
 /**
- * Rethrows anything but a refusal of the buckets: there are too many, or a server runs an older release.
+ * Rethrows anything but a refusal of the buckets, of which there may be too many.
  * @param {unknown} error
  */
 function withoutBuckets(error) {
-  if (!(error instanceof Refusal) || error.isZoneUnknown || (error.status !== 400 && !error.isFromOlderRelease)) throw error;
+  if (!(error instanceof Refusal) || error.isZoneUnknown || error.status !== 400) throw error;
   return null;
 }
 
@@ -108,7 +108,6 @@ export async function count(query, { rows, isAll }, seconds, signal, since) {
     recorded = recorded.slice(1);
     return request({ ...grouping, ...bucketing(guessed) });
   }).catch(withoutBuckets) ?? await request(grouping);
-  // Older releases have no empty buckets, and bars without them would hide the gaps.
   if (!sums.first_start_time) return { ...sums, bars: [], since };
   const [from, until] = span(query, Date.parse(sums.first_start_time), Date.parse(sums.last_start_time));
   const every = bucketSize(until - from);

@@ -223,7 +223,7 @@ async function follow(query, next, { take, tell }, signal) {
         take(row);
       }, seen.signal, () => { pause = 1; tell(""); });
     } catch (error) {
-      if (signal.aborted || (error instanceof Refusal && (error.isFromOlderRelease || (error.status && error.status < 500 && error.status !== 429)))) throw error;
+      if (signal.aborted || (error instanceof Refusal && error.status && error.status < 500 && error.status !== 429)) throw error;
     } finally {
       seen.abort();
     }

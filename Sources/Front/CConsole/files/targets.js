@@ -180,11 +180,11 @@ export function deliveryText({ name, readable, source, last_delivery: last }) {
 }
 
 /**
- * Empty if the targets are not known, or the gateway's release gives no details.
+ * Empty if the targets are not known.
  * @param {Row | null} available the response of /v1/targets @param {() => Promise<void>} reload
  */
 export function targetSection(available, reload) {
-  if (!available?.details) return [];
+  if (!available) return [];
   /** @param {string} text @param {() => Promise<unknown>} act @param {Row} [target] */
   const button = (text, act, target) => Boolean(available.can_change) && make("button", {
     "aria-label": target && `${text} the target ${target.name}`, "data-key": `${text} target ${target?.name}`, onclick: async () => { await act(); await reload(); },

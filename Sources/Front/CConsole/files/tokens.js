@@ -130,18 +130,6 @@ export async function makeToken(applications, authority) {
   return Boolean(made.token);
 }
 
-/**
- * An older gateway ignores `expires_at`, so the stored token is read back.
- * @param {Row} made
- */
-async function expiryNote({ id, expires_at: end }) {
-  if (!end) return null;
-  const stored = await call("tokens/index", { filters: [`id:${id}`] }).then((page) => page.results[0], () => undefined);
-  if (stored?.expires_at) return make("p", null, `It expires on ${whole(stored.expires_at)}.`);
-  return make("p", { class: "bad" }, stored ? "This token does not expire: the server runs an older release. Revoke it when it is no longer needed."
-    : "Daybook could not confirm the expiry date. Check it in the list of tokens.");
-}
-
 /** @param {Row} made @param {HTMLElement} [news] */
 async function showSecret(made, news) {
   const posts = made.kind === "app" && made.permissions.includes(POST);
@@ -149,7 +137,7 @@ async function showSecret(made, news) {
   const [purpose, command] = reads ? ["To try the token, run this command, which shows the newest event:", curl("/v1/events?newest=1", made.token)]
     : posts ? ["To try the token, run this command, which records a test event:", postCommand(made.token)] : ["To try the token, run this command, which lists what it may do:", curl("/v1/self", made.token)];
   const { dialog, closed } = openDialog("The token", [
-    news, make("p", null, "Copy it now: it is not shown again."), copyBlock(made.token, "Token", "secret"), await expiryNote(made),
+    news, make("p", null, "Copy it now: it is not shown again."), copyBlock(made.token, "Token", "secret"), made.expires_at && make("p", null, `It expires on ${whole(made.expires_at)}.`),
     made.kind === "ping" ? make("p", null, "Put it in place of the old key in each ping address.")
       : [make("p", null, "Daybook's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && connectHint()],
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "I have it"))]);

@@ -163,8 +163,6 @@ export async function editUser(user, people) {
     const members = read(given);
     endsAccess = given.get("level") === NONE.value;
     const result = user ? await update(user, members, names, endsAccess) : await create(members);
-    // Releases without `access` ignore it, and do not know `suspended` either.
-    if (members.access && result?.email && result.suspended === undefined) throw new Error("The user was saved without this access, because the server runs an older release. Reload the page.");
     Object.assign(saved, result, { password: members.password });
   });
   checking.abort();

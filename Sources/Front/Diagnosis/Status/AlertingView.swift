@@ -14,7 +14,7 @@ package struct AlertingView: StatusObject {
         }
     }
 
-    /// The recipients of Daybook's own problems; nil until the upgrade to rules 6 is finished.
+    /// The recipients of Daybook's own problems.
     package var notify: [String]?
     package var isNotifyDefault: Bool = false
     /// The target of this gateway's heartbeat.

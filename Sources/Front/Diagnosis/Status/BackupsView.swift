@@ -1,6 +1,6 @@
 package import Records
 
-/// The cluster's record of its backups. Only the cluster's administrators see it, from rules 6 on.
+/// The cluster's record of its backups. Only the cluster's administrators see it.
 package struct BackupsView: StatusObject {
     /// The members from `succeededAt` to `keptUntil` describe the last good backup.
     package struct Destination: StatusObject {

@@ -144,7 +144,7 @@ package struct ClusterView: StatusObject {
         coder.optional("summary", &summary)
     }
 
-    /// Older gateways say only which kind they are.
+    /// Readers who may not see addresses learn only which kind of server it is.
     package var installation: Installation {
         reportedInstallation ?? (isServe || isOneProcess ? .serve : .separate)
     }
@@ -152,17 +152,20 @@ package struct ClusterView: StatusObject {
     /// Whether a member's host has a new cluster, which was restored from this one.
     package var isReplaced: Bool { nodes.contains(where: \.wasRestored) }
 
-    /// Older gateways do not report this; there the leader's disk decides.
+    /// A leader with a full disk refuses events, whatever room the others have.
     package var disksAreFull: Bool { reportsFullDisks || node(leader)?.storage.isLow == true }
 
     /// The newest compaction that the log calls done.
     package var compactedThrough: UInt64 { compaction?.doneThrough ?? 0 }
 
-    /// False for a gateway of an older release.
-    package var reportsLinks: Bool { criticalNodes != nil }
-
-    package func hasRules(_ rules: LogRules) -> Bool {
-        upgrade?.rules ?? 0 >= UInt64(rules.rawValue)
+    /// nil if the gateway runs this release or the one before, whose responses commands understand.
+    package var olderGatewayWarning: String? {
+        guard let upgrade, upgrade.newestRules < UInt64(LogRules.newest.rawValue) - 1 else {
+            return nil
+        }
+        return
+            "The gateway runs a release that is too old for this command, so some checks are missing. "
+            + "To upgrade, stop all servers, install this release, and start them."
     }
 
     package func node(_ id: UInt64?) -> NodeView? { nodes.first { $0.id == id } }
