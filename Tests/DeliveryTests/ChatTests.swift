@@ -162,7 +162,7 @@ import Testing
 
     @Test func `rules name targets, and need no sender for them`() throws {
         let rules = try MailRules("alert = longer than 1 s -> slack:ops-1, json:a")
-        #expect(rules.newerKind(than: .v3) == .slack && !rules.sendsMail)
+        #expect(rules.alerts[0].recipients == ["slack:ops-1", "json:a"] && !rules.sendsMail)
         let long = String(repeating: "a", count: ChatTarget.nameBytes + 1)
         for recipient in [
             "slack:", "slack:Ops", "slack:../x", "splunk:x", "slack:\(long)", Self.url,

@@ -16,7 +16,6 @@ private struct ManySinks {
 
     init(count: Int, end: UInt64 = 0) {
         self.end = end
-        scheduler.rules = .v4
         make(.knowOwners)
         for number in 0..<count {
             let row = SubscriptionRow(

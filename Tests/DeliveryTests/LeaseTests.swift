@@ -10,12 +10,10 @@ private struct Holder {
 
     var record: LeaseRecord = Holder.record(createdAt: 5, round: 0)
     var lease: Lease
-    var rules: LogRules
     var now: Instant = .init(nanoseconds: 100_000_000_000)
     var wall: Timestamp { Timestamp(microseconds: Int64(now.nanoseconds / 1_000)) }
 
-    init(_ rules: LogRules) {
-        self.rules = rules
+    init() {
         lease = Lease(holder: Self.own, record: record, now: now)
     }
 
@@ -36,14 +34,14 @@ private struct Holder {
     mutating func request(position: UInt64 = 0, delaySeconds: UInt64 = 0) -> LeaseRequest? {
         lease.request(
             position: Sequence(position), claimDelayNanoseconds: delaySeconds * 1_000_000_000,
-            rules: rules, at: Moment(now: now, wall: wall))
+            at: Moment(now: now, wall: wall))
     }
 
     /// The directory shows an entry of this moment that names `holder`.
     @discardableResult
     mutating func log(_ holder: Identifier) -> Lease.Transition {
         record.holder = holder
-        record.until = rules >= .v4 ? .untilReleased : wall.advanced(byMicroseconds: 60_000_000)
+        record.until = .untilReleased
         return lease.observe(record, now: now)
     }
 
@@ -58,7 +56,6 @@ private struct Holder {
         try #require(claim != nil)
         let transition: Lease.Transition = log(Self.own)
         #expect(transition == .acquired)
-        guard rules >= .v4 else { return }
         #expect(!isValid, "the entry alone is no grant")
         let renewal: LeaseRequest? = request()
         lease.receive(LeaseGrant(for: try #require(renewal)))
@@ -66,11 +63,10 @@ private struct Holder {
 }
 
 @Suite struct LeaseTests {
-    @Test(arguments: [(LogRules.v3, UInt64(55)), (LogRules.v4, UInt64(29))])
-    func `a lease ends before its term without a renewal`(rules: LogRules, seconds: UInt64) throws {
-        var holder = Holder(rules)
+    @Test func `a lease ends before its term without a renewal`() throws {
+        var holder = Holder()
         try holder.acquire()
-        holder.pass(seconds - 1)
+        holder.pass(28)
         #expect(holder.isValid)
         #expect(!holder.lease.isValid(forNanoseconds: 1_000_000_000, now: holder.now))
         holder.pass(1)
@@ -78,7 +74,7 @@ private struct Holder {
     }
 
     @Test func `a late grant counts from its request`() throws {
-        var holder = Holder(.v4)
+        var holder = Holder()
         holder.log(Holder.own)
         let request: LeaseRequest? = holder.request()
         holder.pass(28)
@@ -88,22 +84,20 @@ private struct Holder {
         #expect(!holder.isValid)
     }
 
-    @Test(arguments: [LogRules.v3, LogRules.v4])
-    func `a lost claim does not shorten a later lease`(rules: LogRules) throws {
-        var holder = Holder(rules)
+    @Test func `a lost claim does not shorten a later lease`() throws {
+        var holder = Holder()
         let lost: LeaseRequest? = holder.request()
         holder.log(Holder.other)
         let during: LeaseRequest? = holder.request()
         #expect(lost != nil && during == nil)
         holder.pass(600)
-        if rules >= .v4 { holder.logRelease() }
+        holder.logRelease()
         try holder.acquire()
         #expect(holder.lease.isValid(forNanoseconds: 25_000_000_000, now: holder.now))
     }
 
-    @Test(arguments: [LogRules.v3, LogRules.v4])
-    func `a lease is void once the directory ends it`(rules: LogRules) throws {
-        var released = Holder(rules)
+    @Test func `a lease is void once the directory ends it`() throws {
+        var released = Holder()
         try released.acquire()
         var replaced: Holder = released
         released.logRelease()
@@ -112,7 +106,7 @@ private struct Holder {
     }
 
     @Test func `a grant for a deleted row does not count for the new one`() throws {
-        var holder = Holder(.v4)
+        var holder = Holder()
         try holder.acquire()
         holder.pass(1)
         let request: LeaseRequest? = holder.request(position: 40)
@@ -123,7 +117,7 @@ private struct Holder {
     }
 
     @Test func `the holder keeps its lease in a new round`() throws {
-        var holder = Holder(.v4)
+        var holder = Holder()
         try holder.acquire()
         holder.record = Holder.record(createdAt: 5, round: 1)
         let transition: Lease.Transition = holder.log(Holder.own)
@@ -134,7 +128,7 @@ private struct Holder {
     }
 
     @Test func `a claim waits for its delay, has no position, and is repeated each second`() {
-        var holder = Holder(.v4)
+        var holder = Holder()
         var positions: [UInt64?] = []
         for seconds: UInt64 in [0, 1, 1, 0, 1] {
             holder.pass(seconds)
@@ -143,32 +137,23 @@ private struct Holder {
         #expect(positions == [nil, nil, 0, nil, 0])
     }
 
-    @Test func `rules 3 renew for a position, or after half of the term`() throws {
-        var holder = Holder(.v3)
-        try holder.acquire()
-        holder.pass(30)
-        let idle: LeaseRequest? = holder.request()
-        let busy: LeaseRequest? = holder.request(position: 1)
+    @Test func `a lease that rules 3 have logged is claimed after its term, whatever its end`() {
+        var holder = Holder()
+        holder.record.holder = Holder.other
+        holder.record.until = holder.wall.advanced(byMicroseconds: 86_400_000_000)
+        holder.lease.observe(holder.record, now: holder.now)
+        holder.pass(59)
+        let early = holder.request()
         holder.pass(1)
-        let late: LeaseRequest? = holder.request()
-        #expect(idle == nil && busy != nil && late != nil)
-    }
-
-    @Test func `after an upgrade the holder relies on the shorter term`() throws {
-        var holder = Holder(.v3)
-        try holder.acquire()
-        holder.rules = .v4
-        // The leader logs this request, and its grant is lost.
-        let request: LeaseRequest? = holder.request()
-        holder.pass(29)
-        #expect(request?.rules == .v4 && !holder.isValid)
+        let due = holder.request()
+        #expect(early == nil && due != nil)
     }
 
     @Test func `only the holder releases, with its position`() throws {
-        var holder = Holder(.v4)
-        let early: LeaseRequest? = holder.lease.release(rules: .v4)
+        var holder = Holder()
+        let early: LeaseRequest? = holder.lease.release()
         try holder.acquire()
-        let release: LeaseRequest? = holder.lease.release(position: Sequence(8), rules: .v4)
+        let release: LeaseRequest? = holder.lease.release(position: Sequence(8))
         #expect(early == nil && !holder.isValid)
         #expect(
             release?.change == holder.record.change(.release, by: Holder.own, position: Sequence(8))

@@ -19,6 +19,8 @@ private struct Post {
     var aheadMicroseconds = 0
     /// Attempts that are under way, by desk.
     var attempts: [(desk: Int, attempt: MailScheduler.Attempt)] = []
+    /// When the leader last granted the lease.
+    private var renewedAt: Instant = .zero
 
     init(desks count: UInt64 = 2) throws {
         desks = (1...count).map {
@@ -41,33 +43,49 @@ private struct Post {
     }
 
     /// One turn of the desks with these numbers; what they report is in the log at once, unless it
-    /// is lost.
+    /// is lost. A claim, its grant and the first attempt take three passes.
     mutating func turn(_ numbers: [Int], loses: Bool = false) throws {
-        for _ in 1...2 {
+        if let lease = directory.lease(of: .mail), lease.until != .absent,
+            now.nanoseconds(since: renewedAt) >= LeaseTerm.mailNanoseconds
+        {
+            log(lease.change(.release, by: lease.holder))
+        }
+        for _ in 1...3 {
             for number in numbers {
                 desks[number].advance(directory.mail, now: now, wall: wall)
                 attempts += desks[number].attempts.map { (number, $0) }
                 desks[number].attempts.removeAll()
-                let reports = takeReports(number)
-                guard !loses else { continue }
-                let news = reports.filter { directory.mail.isNews($0, at: leaderWall) }
-                if !news.isEmpty { try make(.reports(news)) }
+                if !loses { try receive(desks[number].reports, from: number) }
+                (desks[number].reports, desks[number].leaseRequests) = ([], [])
             }
         }
     }
 
-    /// What the desk has for the leader, as rules 3 send it.
-    mutating func takeReports(_ number: Int) -> [MailReport] {
-        let claims: [MailReport] = desks[number].leaseRequests.map(\.change).map {
-            $0.action == .hold ? .claim($0.holder) : .release($0.holder)
+    /// The leader logs the reports, and then decides the desk's lease requests.
+    private mutating func receive(_ reports: [MailReport], from number: Int) throws {
+        let news = reports.filter { directory.mail.isNews($0, at: leaderWall) }
+        if !news.isEmpty { try make(.reports(news)) }
+        for request in desks[number].leaseRequests {
+            let change = request.change
+            log(change)
+            guard change.action == .hold, directory.lease(of: .mail)?.holder == change.holder else {
+                continue
+            }
+            renewedAt = now
+            desks[number].receive(LeaseGrant(for: request))
         }
-        defer { (desks[number].reports, desks[number].leaseRequests) = ([], []) }
-        return desks[number].reports + claims
     }
 
-    mutating func leave(_ number: Int) -> [MailReport] {
-        let outcomes: [MailReport] = desks[number].leave(at: now)
-        return outcomes + takeReports(number)
+    private mutating func log(_ change: LeaseChange) {
+        guard directory.isNews(change, at: leaderWall) else { return }
+        _ = directory.apply(.directory(.leases([change])), at: leaderWall)
+    }
+
+    /// Ends a desk, and returns whether the lease is free afterwards.
+    mutating func leave(_ number: Int) throws -> Bool {
+        let outcomes = desks[number].leave(at: now)
+        try receive(outcomes, from: number)
+        return directory.lease(of: .mail)?.until == .absent
     }
 
     mutating func pass(seconds: Double) {
@@ -156,27 +174,16 @@ private struct Post {
         }
     }
 
-    @Test func `under rules 4 a retry is due in time although the log is a day ahead`() throws {
+    @Test func `a retry is due in time although the log is a day ahead`() throws {
         var post = try Post(desks: 1)
-        post.desks[0].rules = .v4
         post.aheadMicroseconds = 86_400_000_000
         try post.owe()
         var starts: [Int] = []
         for second in 0..<20 {
-            for _ in 0..<4 {
-                post.desks[0].advance(post.directory.mail, now: post.now, wall: post.wall)
-                for request in post.desks[0].leaseRequests {
-                    _ = post.directory.apply(.directory(.leases([request.change])), at: post.wall)
-                    post.desks[0].receive(LeaseGrant(for: request))
-                }
-                post.desks[0].leaseRequests = []
-                for attempt in post.desks[0].attempts {
-                    starts.append(second)
-                    post.desks[0].finished(attempt, failure: MailFailure(.passing, "no"))
-                }
-                post.desks[0].attempts = []
-                let reports: [MailReport] = post.takeReports(0)
-                try post.make(.reports(reports))
+            try post.turn([0])
+            if !post.attempts.isEmpty {
+                starts.append(second)
+                try post.finish(failure: "no")
             }
             post.pass(seconds: 1)
         }
@@ -292,9 +299,8 @@ private struct Post {
         var post = try Post()
         try post.owe()
         try post.turn([0, 1])
-        let last: [MailReport] = post.leave(0)
-        try post.make(.reports(last))
-        #expect(post.directory.mail.lease == nil)
+        let isFree = try post.leave(0)
+        #expect(isFree)
         post.attempts.removeAll()
         for _ in 0..<60 {
             post.pass(seconds: 50)
@@ -366,35 +372,10 @@ private struct Post {
         #expect(post.attempts.count == 1 && post.desks[0].isTrying)
         try post.finish(failure: nil)
         #expect(!post.desks[0].isTrying)
-        let last = post.leave(0)
-        #expect(last == [.release(Identifier(high: 1, low: 1))])
-        let none: [MailReport] = post.leave(1)
-        #expect(none.isEmpty)
-        try post.make(.reports(last))
+        let isFree = [try post.leave(1), try post.leave(0)]
+        #expect(isFree == [false, true])
         try post.turn([1])
         #expect(post.attempts.map(\.desk) == [1])
-    }
-
-    @Test func `a lease counts from when it was asked for, whatever a leader's clock says`() throws
-    {
-        var post = try Post()
-        try post.owe()
-        // The claim goes out; the grant is heard 9 s later.
-        post.desks[0].advance(post.directory.mail, now: post.now, wall: post.wall)
-        let claim = post.takeReports(0)
-        #expect(claim.count == 1)
-        try post.make(.reports(claim))
-        post.pass(seconds: 14)
-        post.desks[0].advance(post.directory.mail, now: post.now, wall: post.wall)
-        // 15 s of 20 count, of which 14 are over: too little for an attempt of 2 s.
-        #expect(post.desks[0].attempts.isEmpty)
-        // A new leader whose clock is 5 s ahead gives the lease away 15 s after the claim, not before.
-        post.aheadMicroseconds = 5_000_000
-        let other: [MailReport] = [.claim(Identifier(high: 2, low: 2))]
-        #expect(!other.allSatisfy { post.directory.mail.isNews($0, at: post.leaderWall) })
-        post.pass(seconds: 1)
-        #expect(other.allSatisfy { post.directory.mail.isNews($0, at: post.leaderWall) })
-        #expect(!post.desks[0].isDelivering(at: post.now))
     }
 
     @Test func `at no time do two gateways deliver, over days of failures and lost reports`() throws

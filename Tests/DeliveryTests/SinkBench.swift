@@ -29,15 +29,12 @@ struct SinkBench {
     /// The state of `serve`: the sequences of the log's events, and those that the receiver took.
     var events: [UInt64] = []
     var taken: [UInt64] = []
-    private let rules: LogRules
     private var renewedAt: Instant = .zero
 
-    init(desks count: UInt64 = 2, _ row: SubscriptionRow = SinkBench.row, rules: LogRules = .v4) {
-        self.rules = rules
+    init(desks count: UInt64 = 2, _ row: SubscriptionRow = SinkBench.row) {
         desks = (1...count).map { number in
             var desk = SinkScheduler(gateway: Identifier(high: number, low: number))
             desk.names = ["siem"]
-            desk.rules = rules
             return desk
         }
         make(.knowOwners)
@@ -86,12 +83,6 @@ struct SinkBench {
 
     mutating func receive(_ request: LeaseRequest, from number: Int) {
         let change: LeaseChange = request.change
-        guard rules >= .v4 else {
-            let use = SubscriptionUse(
-                subscription: Self.row.id, reader: change.holder, position: change.position)
-            if directory.isNews(use, at: wall) { make(.useSubscriptions([use])) }
-            return
-        }
         if directory.isNews(change, at: wall) { make(.leases([change])) }
         guard sink?.reader == change.holder, change.action == .hold else { return }
         renewedAt = now

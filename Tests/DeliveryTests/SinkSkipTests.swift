@@ -23,14 +23,13 @@ import Testing
         return bench
     }
 
-    @Test(arguments: [LogRules.v3, LogRules.v4])
-    func `a receiver that refuses everything pauses the sink after five events`(rules: LogRules) {
-        var bench = SinkBench(rules: rules)
+    @Test func `a receiver that refuses everything pauses the sink after five events`() {
+        var bench = SinkBench()
         bench.events = Array(10...29)
         bench.serve(seconds: 30) { _ in .refused("HTTP 400") }
         #expect(bench.sink?.sink?.pause == "6 refusals in a row: HTTP 400")
         #expect(bench.sink?.position == Sequence(15))
-        #expect(bench.skipped.map(\.lowerBound) == (rules == .v4 ? [10, 11, 12, 13, 14] : []))
+        #expect(bench.skipped.map(\.lowerBound) == [10, 11, 12, 13, 14])
         #expect(bench.told.map(\.state) == ["sink-refused", "sink-paused"])
         bench.make(.pauseSink(SinkBench.row.id, false))
         bench.serve(seconds: 30)
@@ -192,15 +191,11 @@ import Testing
         #expect(bench.directory.version == version)
     }
 
-    @Test(arguments: [(LogRules.v3, EventFilter.Resources.all), (.v4, .allAdministration)])
-    func `conditions hide administrative events only from older nodes`(
-        rules: LogRules, resources: EventFilter.Resources
-    ) {
-        var bench = SinkBench(
-            SinkBench.row(.splunk, options: .administration), rules: rules)
+    @Test func `conditions hide no administrative events`() {
+        var bench = SinkBench(SinkBench.row(.splunk, options: .administration))
         bench.pass()
         let request: SliceRequest? = bench.questions.last?.question.slice(filter: EventFilter())
-        #expect(request?.filter.resources == resources)
+        #expect(request?.filter.resources == .allAdministration)
     }
 
     @Test func `older rules notify of the readers that have not finished a compacted segment`() {

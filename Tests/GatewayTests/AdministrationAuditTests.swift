@@ -82,7 +82,9 @@ import Testing
         let route = try #require(Self.changes.first { $0.label == label })
         var gateway = TestGateway()
         let isOwn = route.access == .anySession
-        let token = isOwn ? TestGateway.employee.text : TestGateway.administrator.text
+        let session =
+            route.label == "users/client_register" ? TestGateway.newcomer : TestGateway.employee
+        let token = isOwn ? session.text : TestGateway.administrator.text
         if route === SessionRoutes.create {
             var user = UserRow(id: UserID(13), email: "one@example.com")
             user.records = .employee
@@ -120,7 +122,7 @@ import Testing
         let text = String(decoding: command.record, as: UTF8.self)
         #expect(text.contains(label), "what was done")
         if route !== SessionRoutes.create {
-            let author = isOwn ? TestGateway.employee.row.id : TestGateway.administrator.row.id
+            let author = isOwn ? session.row.id : TestGateway.administrator.row.id
             #expect(text.contains(author.description), "who did it")
             #expect(command.command.author == author)
         }

@@ -6,12 +6,6 @@ import Testing
 
 /// Names and settings of applications, by requests.
 @Suite struct ApplicationCommandTests {
-    private static func gateway() -> TestGateway {
-        var gateway = TestGateway()
-        gateway.make(.knowOwners, at: gateway.wall)
-        return gateway
-    }
-
     private static func settings(_ answer: TestAnswer) -> [String] {
         (["name", "time_zone", "date_order"] as [StaticString]).map { name in
             answer.node("data", name).map { answer.raw($0) } ?? ""
@@ -19,7 +13,7 @@ import Testing
     }
 
     @Test func `a change of one setting leaves the rest, and a name alone works as ever`() throws {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         for (parameters, expected) in [
             (["time_zone": "\"Europe/Vienna\""], ["PlanoX2", "Europe/Vienna", "mdy"]),
             (["date_order": "\"dmy\"", "name": "\"\""], ["PlanoX2", "Europe/Vienna", "dmy"]),
@@ -59,26 +53,14 @@ import Testing
     func `what is wrong is named, with what would be right`(
         parameters: [String: String], error: String, detail: String
     ) throws {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         let answer = try TestAnswer(gateway.answer(Self.update(parameters)))
         #expect(answer.errors == [error])
         #expect(answer.text.contains(detail), "\(answer.text)")
     }
 
-    @Test func `before the upgrade is finished there are no settings`() throws {
-        var gateway = TestGateway()
-        let answer = try TestAnswer(gateway.answer(Self.update(["time_zone": "\"Nowhere\""])))
-        #expect(answer.errors == ["time_zone not allowed"])
-        #expect(answer.text.contains("only after `daybook upgrade finish`"))
-        let created = try TestAnswer(
-            gateway.answer(
-                .post("applications/create", ["slug": "\"a\"", "date_order": "\"dmy\""])))
-        #expect(created.errors == ["date_order not allowed"])
-        #expect(try TestAnswer(gateway.answer(Self.update(["name": "\"X\""]))).code == 200)
-    }
-
     @Test func `the administrative event says from what to what`() throws {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         func record(_ request: TestRequest) -> String {
             guard case .command(let command) = gateway.admit(request).admission else { return "" }
             return String(decoding: command.record, as: UTF8.self)

@@ -74,7 +74,6 @@ import Testing
 
     @Test func `a dry run tells nobody of a date that contradicts the setting`() throws {
         var gateway = Self.vienna("UTC", .monthFirst)
-        gateway.make(.knowOwners, at: gateway.wall)
         let body = Array(
             ("{\"unique_id\":\"a\",\"script_name\":\"s\",\"host_name\":\"h\",\"file_name\":\"f\","
                 + "\"start_time\":\"12/11/2026\",\"stop_time\":\"13/11/2026\"}").utf8)
@@ -94,8 +93,6 @@ import Testing
 
     @Test func `a date that contradicts the setting is read, and tells of it`() throws {
         var gateway = Self.vienna("UTC", .monthFirst)
-        // With older rules nobody could mend the setting.
-        gateway.make(.knowOwners, at: gateway.wall)
         let request = TestRequest.create([
             "start_time": "\"12/11/2026 23:59\"", "stop_time": "\"13/11/2026 00:01\"",
         ])

@@ -12,7 +12,6 @@ struct BufferedReaderTests {
 
     private func refusal(of target: String, after input: ReadInput) throws -> TestAnswer {
         var gateway = TestGateway()
-        gateway.core.state.logRules = .v4
         var plan = gateway.admit(.get(target, bearer: TestGateway.administrator.text)).admission
         if case .command(let record) = plan, let next = record.then { plan = next }
         guard case .readLog(var reader) = plan,

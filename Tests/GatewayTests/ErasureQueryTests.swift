@@ -75,7 +75,6 @@ import Times
 
     @Test func `a listing has its part and the plan's moment`() throws {
         var gateway = TestGateway()
-        gateway.make(.knowOwners, at: gateway.wall)
         let moment: String = RFC3339.text(TestGateway.start)
         gateway.wall = gateway.wall.advanced(byMicroseconds: 5_000_000)
         let target: String =

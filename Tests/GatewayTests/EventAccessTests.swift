@@ -12,7 +12,6 @@ struct EventAccessTests {
     /// application.
     private func gateway() -> TestGateway {
         var gateway = TestGateway()
-        gateway.make(.knowOwners, at: gateway.wall)
         for role in ["administrator", "employee"] {
             gateway.make(
                 .updateRole(
@@ -61,8 +60,6 @@ struct EventAccessTests {
         #expect(try subject(request(TestGateway.employee.text), &gateway).reach == Self.own)
         #expect(try subject(request(TestGateway.application.text), &gateway).reach == .all)
         #expect(try subject(request(TestGateway.administrator.text), &gateway).reach == .all)
-        var older = TestGateway()
-        #expect(try subject(request(TestGateway.employee.text), &older).reach == .all)
     }
 
     // MARK: Administrative events
@@ -84,8 +81,6 @@ struct EventAccessTests {
         change.administersCluster = false
         gateway.make(.updateUser(change), at: gateway.wall)
         #expect(try subject(request(TestGateway.manager.text), &gateway).reach == Self.own)
-        var older = TestGateway()
-        #expect(try subject(request(TestGateway.application.text), &older).reach == .all)
     }
 
     // MARK: History
@@ -239,6 +234,5 @@ struct EventAccessTests {
         #expect(shows(TestGateway.administrator.text, gateway()) == true)
         #expect(shows(TestGateway.application.text, gateway()) == false)
         #expect(shows(TestGateway.employee.text, gateway()) == false)
-        #expect(shows(TestGateway.application.text, TestGateway()) == true)
     }
 }

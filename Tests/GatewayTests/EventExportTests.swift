@@ -169,10 +169,9 @@ import Testing
     // MARK: What is asked for
 
     private func admit(
-        _ query: String, as reader: String = TestGateway.application.text, knowsOwners: Bool = true
+        _ query: String, as reader: String = TestGateway.application.text
     ) -> RequestPlan {
         var gateway = TestGateway()
-        if knowsOwners { gateway.make(.knowOwners, at: gateway.wall) }
         return gateway.admit(.get("/v1/export?" + query, bearer: reader)).admission
     }
 
@@ -189,11 +188,6 @@ import Testing
         // The record outlives the event's erasure.
         #expect(!record.contains("i-1"))
         #expect(replay.slice.filter.uniqueID == Array("i-1".utf8) && !replay.follow)
-        // Nodes with older rules keep no such records.
-        guard case .readLog(is ReplayPlan) = admit("", knowsOwners: false) else {
-            Issue.record("no export under older rules")
-            return
-        }
     }
 
     @Test(arguments: [

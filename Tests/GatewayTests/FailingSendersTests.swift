@@ -81,9 +81,7 @@ import Testing
         /// Forgets all but the stored bytes of the directory.
         mutating func restart(isClean: Bool = true) throws {
             if isClean { collect(isLast: true) }
-            var directory = try #require(gateway.core.state.directory)
-            // Only a directory with owners has sections.
-            _ = directory.apply(.directory(.knowOwners), at: gateway.wall)
+            let directory = try #require(gateway.core.state.directory)
             let bytes = directory.whole
             let reread = try Directory(whole: bytes.span)
             #expect(reread.refusals == directory.refusals)

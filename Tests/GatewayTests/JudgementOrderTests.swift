@@ -206,7 +206,8 @@ import Testing
         #expect(code(.get(replay, bearer: TestGateway.revoked.text)) == 401)
         #expect(code(.get(replay, bearer: TestGateway.creator.text)) == 403)
         #expect(code(.get(replay)) == 400)
-        #expect(code(.get("/v1/events?from=2&until=9&resource=all")) == nil)
+        let all = "/v1/events?from=2&until=9&resource=all"
+        #expect(code(.get(all, bearer: TestGateway.administrator.text)) == nil)
         #expect(code(.get("/v1/nothing")) == 404)
         #expect(code(TestRequest(method: "PUT", target: "/v1/events")) == 405)
         #expect(code(.get("/v1/events/%zz")) == 400)

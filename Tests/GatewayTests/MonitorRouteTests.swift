@@ -13,8 +13,6 @@ struct MonitorRouteTests {
     private let employee: String = TestGateway.employee.text
 
     init() {
-        gateway.make(.knowOwners, at: gateway.wall)
-        gateway.core.state.logRules = .v4
         gateway.core.state.logEnd = Sequence(10)
     }
 
@@ -220,18 +218,5 @@ struct MonitorRouteTests {
         #expect(try get("/v1/incidents?monitor=b").code == 404)
         let bad: TestAnswer = try get("/v1/incidents?state=x&limit=0&before=-1")
         #expect(bad.errors == ["state unrecognized", "limit not allowed", "before wrong type"])
-    }
-
-    @Test mutating func `every route asks for the upgrade before rules 4`() throws {
-        gateway.core.state.logRules = .v3
-        for route in MonitorRoutes.all + IncidentRoutes.all + DismissalRoutes.all {
-            let name: [UInt8] = route.path.hasParameter ? Array("a".utf8) : []
-            let target = String(
-                decoding: route.path.prefix + name + route.path.suffix, as: UTF8.self)
-            var request: TestRequest = request(target, "", as: nil)
-            request.method = route.methods[0].name
-            let response = try TestAnswer(gateway.answer(request))
-            #expect(response.code == 503 && response.text.contains("daybook upgrade finish"))
-        }
     }
 }

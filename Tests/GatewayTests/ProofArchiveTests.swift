@@ -74,7 +74,6 @@ struct ProofArchiveTests {
 
     private func admit(_ query: String) -> RequestPlan {
         var gateway = TestGateway()
-        gateway.make(.knowOwners, at: gateway.wall)
         let request = TestRequest.get(
             "/v1/export?format=tar&" + query, bearer: TestGateway.application.text)
         guard case .command(let look) = gateway.admit(request).admission, let then = look.then

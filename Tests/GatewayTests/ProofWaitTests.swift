@@ -98,7 +98,9 @@ import Transparency
     @Test func `an export continues in any case, and does not wait twice`() throws {
         var gateway = TestGateway()
         let plan = gateway.admit(.get("/v1/export?format=tar")).admission
-        guard case .readLog(var reader) = plan else { throw Unexpected(plan: plan) }
+        guard case .command(let record) = plan, case .readLog(var reader)? = record.then else {
+            throw Unexpected(plan: plan)
+        }
         let unsigned = ReadInput.fetched(
             Fetched(id: 0, outcome: .absent), .tree(.checkpoint), isSigning: true)
         guard case .awaitSignature(_, let next, _) = gateway.step(&reader, unsigned).first,

@@ -89,7 +89,6 @@ import Testing
     func `a narrower reach drops the slice under way, and asks again`(phase: Replay.Phase) throws {
         let role = RoleAssignment(application: "planox2", role: "employee")
         var gateway = TestGateway()
-        gateway.make(.knowOwners, at: gateway.wall)
         gateway.make(.updateRole(role, name: nil, permissions: nil, reach: .all), at: gateway.wall)
         var driver: ReplayDriver = try replay(
             in: phase, bearer: TestGateway.employee.text, gateway: gateway)

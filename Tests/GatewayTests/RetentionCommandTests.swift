@@ -118,19 +118,9 @@ struct RetentionCommandTests {
         #expect(code(request("/v1/holds", "", token: application, method: "GET")) == 403)
     }
 
-    @Test func `a batch needs rules 4, and names each unique_id once, by its bytes`() throws {
+    @Test func `a batch names each unique_id once, by its bytes`() throws {
         let body: String = #"{"unique_ids":["\u00fc","u\u0308","\u00fc"],"reason":"r"}"#
         var gateway = TestGateway()
-        gateway.core.state.logRules = .v3
-        guard
-            case .respond(let refusal) = gateway.admit(request("/v1/erasures/batch", body))
-                .admission
-        else {
-            Issue.record("older rules take a batch")
-            return
-        }
-        #expect(refusal.status == 400)
-        gateway.core.state.logRules = .v4
         guard case .command(let plan) = gateway.admit(request("/v1/erasures/batch", body)).admission
         else {
             Issue.record("the batch is refused")

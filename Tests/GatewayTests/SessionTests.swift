@@ -10,17 +10,15 @@ import Testing
 @Suite struct SessionTests {
     private static let password = "\"correct horse\""
 
-    /// A gateway whose user `ada@example.com` has a password and these records.
-    private func gateway(records: String = "[\"client\"]") throws -> TestGateway {
+    /// A gateway whose user `ada@example.com` has a password, and is a client or may register as one.
+    private func gateway(isClient: Bool = true) throws -> TestGateway {
         var gateway = TestGateway()
-        let made = try TestAnswer(
-            gateway.answer(
-                .post(
-                    "users/create",
-                    [
-                        "email": "\"ada@example.com\"", "password": Self.password,
-                        "records": records,
-                    ])))
+        let email = "\"ada@example.com\""
+        let members: KeyValuePairs<String, String> =
+            isClient
+            ? ["email": email, "password": Self.password, "records": "[\"client\"]"]
+            : ["email": email, "password": Self.password]
+        let made = try TestAnswer(gateway.answer(.post("users/create", members)))
         #expect(made.code == 200, "\(made.text)")
         return gateway
     }
@@ -115,7 +113,7 @@ import Testing
     }
 
     @Test func `who has no record is let in to register, and to nothing else`() throws {
-        var gateway = try gateway(records: "[]")
+        var gateway = try gateway(isClient: false)
         let begun = try login(&gateway)
         #expect(begun.code == 401 && begun.string("status") == "client-required")
         let token = try token(begun, "session")
@@ -143,7 +141,7 @@ import Testing
     }
 
     @Test func `who knows the password changes it, and every session ends`() throws {
-        var gateway = try gateway(records: "[]")
+        var gateway = try gateway(isClient: false)
         let token = try token(try login(&gateway), "session")
         let change = TestRequest.post(
             "users/change_password",
@@ -198,7 +196,7 @@ import Testing
         let user = try TestAnswer(gateway.answer(read))
         let id = user.raw(try #require(user.node("data", "id"), "\(user.text)"))
         let raised = TestRequest.post(
-            "users/update", ["id": id, "roles": "[\"planox2/administrator\"]"])
+            "users/update", ["id": id, "cluster_administrator": "true"])
         #expect(gateway.answer(raised).status == 200)
         let token = try token(try login(&gateway))
         let own = TestRequest.post(

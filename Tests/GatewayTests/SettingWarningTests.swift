@@ -9,12 +9,6 @@ import Testing
 @Suite struct SettingWarningTests {
     private static let minute = 60 * 1_000_000
 
-    private static func gateway() -> TestGateway {
-        var gateway = TestGateway()
-        gateway.make(.knowOwners, at: gateway.wall)
-        return gateway
-    }
-
     /// Posts an event that happened so many seconds after now, as a host without a zone writes it.
     private static func post(
         _ gateway: inout TestGateway, _ seconds: Int, host: String = "h", zone: String = "",
@@ -61,7 +55,7 @@ import Testing
     }
 
     @Test func `five first posts in a row are a doubt, until the directory has it`() throws {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         for _ in 0..<4 { try Self.post(&gateway, -5 * 3_600) }
         // Neither says anything: one was there, one is a later revision, one is another host's.
         try Self.post(&gateway, -5 * 3_600, verdict: .duplicate)
@@ -90,7 +84,7 @@ import Testing
     func `an event that tells something else ends the row`(
         seconds: Int, zone: String, stop: Int?
     ) throws {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         for _ in 0..<4 { try Self.post(&gateway, 3_600) }
         try Self.post(&gateway, seconds, zone: zone, stop: stop)
         for _ in 0..<4 { try Self.post(&gateway, 3_600) }
@@ -100,7 +94,7 @@ import Testing
     }
 
     @Test func `an event that is posted at its end is judged by that`() throws {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         for turn in 0..<10 { try Self.post(&gateway, -1_800 - turn * 7, stop: 0) }
         #expect(Self.doubts(&gateway) == [])
         for turn in 0..<10 { try Self.post(&gateway, turn * 97, host: "i", stop: 3_600) }
@@ -108,7 +102,7 @@ import Testing
     }
 
     @Test func `an old file tells nothing, nor does a date without a time`() throws {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         // One event every half hour, imported at once.
         for turn in 1..<28 { try Self.post(&gateway, -1_800 * turn) }
         let midnight = "\"" + RFC3339.text(gateway.wall).prefix(10) + "\""
@@ -125,14 +119,8 @@ import Testing
         #expect(Self.doubts(&gateway) == [])
     }
 
-    @Test func `logs with older rules have no doubts, for nobody could mend the setting`() throws {
-        var gateway = TestGateway()
-        for _ in 0..<20 { try Self.post(&gateway, 3_600) }
-        #expect(Self.doubts(&gateway) == [])
-    }
-
     @Test func `doubts are told to the application, and to those who administer applications`() {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         for application in ["planox2", "planoorder"] {
             let doubt = SettingWarning(
                 application: application, host: "h", setting: .dateOrder, times: TimeConventions())

@@ -11,7 +11,6 @@ struct SlowReportsTests {
     private func member(missing: UInt32, _ change: (inout NodeStatus) -> Void = { _ in }) -> String?
     {
         var leader = NodeStatus(node: NodeID(1))
-        leader.rules = RulesInForce(.v4)
         leader.storage.segments = 201
         leader.storage.disk = DiskSpace(free: 2_200, total: 10_000, watermark: 1_000)
         leader.columns = ColumnStatus(byteCount: 0, missingSegments: missing)
@@ -34,7 +33,6 @@ struct SlowReportsTests {
         func waits(for word: String, _ change: (inout NodeStatus) -> Void) -> Bool {
             member(missing: 9, change)?.hasSuffix("\"waits_for\":\"\(word)\"}") == true
         }
-        #expect(waits(for: "upgrade") { $0.rules = RulesInForce(.v3) })
         #expect(waits(for: "room") { $0.storage.disk.free = 2_199 })
         #expect(waits(for: "room") { $0.storage.disk.total = 5_000 })
     }

@@ -10,13 +10,6 @@ import Testing
 @Suite struct StoredQueryTests {
     private static let sink: String = "\"kind\":\"webhook\",\"address\":\"https://example.com/\""
 
-    private static func gateway(rules: LogRules = .v4) -> TestGateway {
-        var gateway = TestGateway()
-        gateway.make(.knowOwners, at: gateway.wall)
-        gateway.core.state.logRules = rules
-        return gateway
-    }
-
     private static func post(
         _ target: String, _ members: String, to gateway: inout TestGateway
     ) -> RequestPlan {
@@ -49,14 +42,11 @@ import Testing
     }
 
     @Test(arguments: [
-        ("\"q\":\"started:>-24h\"", LogRules.v4, "q"), ("\"q\":\"(a\"", .v4, "q"),
-        ("\"q\":\"a\"", .v3, "q"), ("\"filters\":[\"outcome:failed\"]", .v3, "filters"),
-        ("\"filters\":[\"q:a\"]", .v4, "filters"), ("\"filters\":[\"=\"]", .v4, "filters"),
+        ("\"q\":\"started:>-24h\"", "q"), ("\"q\":\"(a\"", "q"),
+        ("\"filters\":[\"q:a\"]", "filters"), ("\"filters\":[\"=\"]", "filters"),
     ])
-    func `relative times, older rules and reserved filters are refused`(
-        members: String, rules: LogRules, name: String
-    ) throws {
-        var gateway: TestGateway = Self.gateway(rules: rules)
+    func `relative times and reserved filters are refused`(members: String, name: String) throws {
+        var gateway = TestGateway()
         for (target, more) in [("/v1/subscriptions", ""), ("/v1/sinks", ",\(Self.sink)")] {
             let plan: RequestPlan = Self.post(
                 target, "\"name\":\"a\",\(members)\(more)", to: &gateway)
@@ -68,7 +58,7 @@ import Testing
     @Test func `a habit is translated before it is stored, and a stored one keeps its meaning`()
         throws
     {
-        var gateway = Self.gateway()
+        var gateway = TestGateway()
         let members = "\"name\":\"a\",\"q\":\"host=fm1\",\(Self.sink)"
         try Self.apply(Self.post("/v1/sinks", members, to: &gateway), to: &gateway)
         var row = try #require(gateway.core.state.directory?.sink("a"))
@@ -85,7 +75,7 @@ import Testing
     }
 
     @Test func `updates that were planned from the same row keep each other's conditions`() throws {
-        var gateway: TestGateway = Self.gateway()
+        var gateway = TestGateway()
         let creation: RequestPlan = Self.post(
             "/v1/sinks", "\"name\":\"a\",\"q\":\"old\",\(Self.sink)", to: &gateway)
         try Self.apply(creation, to: &gateway)
@@ -105,7 +95,7 @@ import Testing
     }
 
     @Test func `the same name with another query is a conflict`() throws {
-        var gateway: TestGateway = Self.gateway()
+        var gateway = TestGateway()
         let target: String = "/v1/subscriptions"
         let creation: RequestPlan = Self.post(target, "\"name\":\"a\",\"q\":\"b\"", to: &gateway)
         try Self.apply(creation, to: &gateway)
@@ -117,7 +107,7 @@ import Testing
     func `a stored condition that cannot be parsed returns no events`(
         filters: [String], query: String
     ) throws {
-        var gateway: TestGateway = Self.gateway()
+        var gateway = TestGateway()
         let row = SubscriptionRow(
             name: "a", application: "planox2", reach: .own, filters: filters, term: "",
             query: query, maker: "1", position: .zero)
@@ -131,7 +121,7 @@ import Testing
     }
 
     @Test func `a stored query follows the application's time zone as a filter does`() throws {
-        var gateway: TestGateway = Self.gateway()
+        var gateway = TestGateway()
         var change = ApplicationChange(slug: "planox2")
         change.timeZone = "Europe/Vienna"
         gateway.make(.updateApplication(change), at: gateway.wall)

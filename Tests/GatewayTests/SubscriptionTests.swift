@@ -15,7 +15,6 @@ import Testing
 
     private static func gateway() -> TestGateway {
         var gateway = TestGateway()
-        gateway.make(.knowOwners, at: gateway.wall)
         gateway.make(
             .createSubscription(
                 SubscriptionRow(
@@ -50,16 +49,7 @@ import Testing
     private func record(in gateway: inout TestGateway) {
         let uses = gateway.core.features.subscriptionUses.take(
             at: Moment(now: gateway.now, wall: gateway.wall), gateway.core.state)
-        guard gateway.core.state.logRules < .v4 else {
-            gateway.make(.leases(uses.map(\.change)), at: gateway.wall)
-            return
-        }
-        let older: [SubscriptionUse] = uses.map {
-            SubscriptionUse(
-                subscription: SubscriptionID("siem", of: "planox2"), reader: $0.change.holder,
-                position: $0.change.position)
-        }
-        gateway.make(.useSubscriptions(older), at: gateway.wall)
+        gateway.make(.leases(uses.map(\.change)), at: gateway.wall)
     }
 
     private func told(_ admission: RequestPlan) -> (status: Int, body: String)? {
@@ -69,7 +59,6 @@ import Testing
 
     @Test func `a reader gets the lease, then events from the position on`() throws {
         var gateway = Self.gateway()
-        gateway.core.state.logRules = .v3
         let replay = try read(&gateway, "?limit=2")
         #expect(replay.slice.from == Sequence(7) && replay.follow)
         #expect(replay.slice.filter.hostName == Array("fms-01".utf8))
@@ -80,16 +69,18 @@ import Testing
             bearer: Self.token)
         let refusal = try #require(told(gateway.admit(other).admission))
         #expect(refusal.status == 409 && refusal.body.contains("subscription-in-use"))
-        gateway.wall = gateway.wall.advanced(byMicroseconds: SubscriptionRow.lease)
+        let lease = try #require(
+            gateway.core.state.directory?.lease(
+                of: .subscription(SubscriptionID("siem", of: "planox2"))))
+        gateway.make(.leases([lease.change(.release, by: lease.holder)]), at: gateway.wall)
         guard case .awaitUse = gateway.admit(other).admission else {
             Issue.record("the lease is over, and nobody else may read")
             return
         }
     }
 
-    @Test func `each read renews the lease, which no wall clock ends under rules 4`() throws {
+    @Test func `each read renews the lease, which no wall clock ends`() throws {
         var gateway = Self.gateway()
-        gateway.core.state.logRules = .v4
         let own: String = "?lease=" + String(repeating: "cd", count: 16)
         _ = try read(&gateway, own)
         for _ in 0..<3 {
@@ -108,12 +99,10 @@ import Testing
         #expect(told(gateway.admit(other).admission)?.status == 409)
     }
 
-    @Test(arguments: [LogRules.v3, LogRules.v4])
-    func `what is acknowledged is recorded before it is answered, by the reader alone`(
-        rules: LogRules
-    ) throws {
+    @Test func `what is acknowledged is recorded before it is answered, by the reader alone`()
+        throws
+    {
         var gateway = Self.gateway()
-        gateway.core.state.logRules = rules
         _ = try read(&gateway)
         let reader = try #require(
             gateway.core.state.directory?.subscription("siem", of: "planox2")?.reader)
@@ -156,7 +145,7 @@ import Testing
         throws
     {
         var gateway = Self.gateway()
-        (gateway.core.state.logRules, gateway.core.state.logEnd) = (.v8, Sequence(20))
+        gateway.core.state.logEnd = Sequence(20)
         let lease = String(repeating: "cd", count: 16)
         _ = try read(&gateway, "?lease=\(lease)")
         var request = Self.post(

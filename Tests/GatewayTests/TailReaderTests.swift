@@ -81,7 +81,6 @@ import Testing
     func `shared readers get the bytes that they would get alone`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         var driver = TailDriver()
-        driver.change(.directory(.knowOwners))
         driver.sliceEvents = 1 + random.below(6)
         for _ in 0..<8 {
             try openPair(&driver, &random)
@@ -188,7 +187,6 @@ import Testing
 
     @Test func `a wider reach holds from the next event on`() throws {
         var driver = TailDriver()
-        driver.change(.directory(.knowOwners))
         driver.change(Self.setReach(.own))
         try driver.follow(bearer: TestGateway.employee.text)
         for reach in [Reach.own, .all, .own] {

@@ -38,7 +38,7 @@ struct TestGateway {
     static let newcomer = session(21, of: 11)
     /// Of the employee, unused for too long.
     static let expired = session(22, of: 10)
-    /// Of a user who may do everything, by a role.
+    /// Of a user who administers the cluster.
     static let manager = session(23, of: 12)
 
     struct Session: Sendable {
@@ -101,7 +101,7 @@ struct TestGateway {
             directory.insert(token.row)
         }
         core.state.directory = directory
-        for change in Self.people() { make(change, at: Self.start) }
+        for change in Self.people() + [.knowOwners] { make(change, at: Self.start) }
         for session in [Self.employee, Self.newcomer, Self.manager] {
             make(.createSession(session.row), at: Self.start)
         }
@@ -181,7 +181,15 @@ struct TestGateway {
         } catch {
             return error == .permission || error == .credential ? .refused : .objected(error)
         }
-        let fits = core.state.directory?.apply(command.change, at: wall) ?? false
+        // A login with `remember_me` turns the preference on, as the ledger decides it.
+        var savesRememberMe = false
+        if case .directory(.createSession(let row, _)) = command.change {
+            savesRememberMe = row.remembersMe == true
+        }
+        let applied = AppliedChange(
+            version: directory.version + 1, time: wall, change: command.change,
+            savesRememberMe: savesRememberMe)
+        let fits = core.state.directory?.apply(applied) ?? false
         precondition(fits, "\(command.change)")
         switch command.change {
         case .createToken(let row): return .done(.created(row.id))

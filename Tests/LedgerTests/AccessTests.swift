@@ -4,8 +4,7 @@ import Testing
 
 @testable import Ledger
 
-/// Permission tests where events have owners. Each fault is shown on a log with older rules first,
-/// which keeps what it did.
+/// Permission tests on a directory that was raised from rules without owners.
 @Suite struct AccessTests {
     static let root = TokenID(1)
 
@@ -13,12 +12,9 @@ import Testing
         RoleAssignment(application: application, role: slug)
     }
 
-    /// A directory with `changes`, and the same with the newest rules.
-    private static func both(_ changes: [DirectoryChange]) -> (old: Directory, new: Directory) {
-        let old = DirectoryTests.founded(changes)
-        var new = old
-        make(.directory(.knowOwners), in: &new)
-        return (old, new)
+    /// A directory with `changes` from before owners, after the raise.
+    private static func raised(_ changes: [DirectoryChange]) -> Directory {
+        DirectoryTests.founded(changes + [.knowOwners])
     }
 
     /// Carries out a change, which must fit.
@@ -63,24 +59,20 @@ import Testing
     // MARK: Registering
 
     @Test func `a suspended administrator does not let herself in again`() throws {
-        var (old, new) = Self.both(
+        var new = Self.raised(
             Self.person(11, .employee, [Self.role("planox2", "administrator")]))
         var suspension = UserChange(id: UserID(11))
         suspension.records = []
-        for directory in [old, new] {
-            #expect(Self.objection(directory, .directory(.updateUser(suspension))) == nil)
-        }
-        Self.make(.directory(.updateUser(suspension)), in: &old)
+        #expect(Self.objection(new, .directory(.updateUser(suspension))) == nil)
         Self.make(.directory(.updateUser(suspension)), in: &new)
         let session = TokenID(111)
-        #expect(Self.objection(old, Self.registration(of: 11), by: session) == nil)
         #expect(Self.objection(new, Self.registration(of: 11), by: session) == .keptOut)
         #expect(new.authority(of: session, application: "")?.permissions == [])
         #expect(new.administrators.isEmpty)
     }
 
     @Test func `registering gives the record of a client and nothing else`() throws {
-        var (_, new) = Self.both([])
+        var new = Self.raised([])
         var row = DirectoryTests.user(12, "12@example.com")
         row.standing = .mayRegister
         for change in [
@@ -102,7 +94,7 @@ import Testing
     }
 
     @Test func `of earlier users without a record those with roles stay out`() {
-        let (_, new) = Self.both(
+        let new = Self.raised(
             Self.person(13, []) + Self.person(14, [], [Self.role("planox2", "employee")]))
         #expect(Self.objection(new, Self.registration(of: 13), by: TokenID(113)) == nil)
         #expect(Self.objection(new, Self.registration(of: 14), by: TokenID(114)) == .keptOut)
@@ -111,12 +103,11 @@ import Testing
     @Test func `nobody gets by way of a new user what they do not hold`() throws {
         let maker = RoleRow(
             application: "planox2", slug: "maker", name: "", permissions: ["users/create"])
-        let (old, new) = Self.both(
+        let new = Self.raised(
             [.createRole(maker)] + Self.person(15, .liaison, [Self.role("planox2", "maker")]))
         // A user who registers as a client may record events, which the maker may not.
         var row = DirectoryTests.user(16, "16@example.com")
         let author = TokenID(115)
-        #expect(Self.objection(old, .directory(.createUser(row)), by: author) == nil)
         row.standing = .mayRegister
         #expect(Self.objection(new, .directory(.createUser(row)), by: author) == .beyondAuthor)
         row.standing = []
@@ -128,18 +119,17 @@ import Testing
     // MARK: Administrators of an application, and of the cluster
 
     /// Somebody who became the administrator of planox2 after the rules were raised.
-    private static func withAdministrator() -> (old: Directory, new: Directory) {
-        var (old, new) = both(person(18, .client) + person(19, .employee))
+    private static func withAdministrator() -> Directory {
+        var new = raised(person(18, .client) + person(19, .employee))
         for change in person(17, .employee, [role("planox2", "administrator")]) {
-            make(.directory(change), in: &old)
             make(.directory(change), in: &new)
         }
-        return (old, new)
+        return new
     }
 
     @Test
     func `an application's administrator has nothing of the cluster or of other applications`() {
-        let (old, new) = Self.withAdministrator()
+        let new = Self.withAdministrator()
         let author = TokenID(117)
         var password = UserChange(id: UserID(18))
         password.password = PasswordHash(
@@ -166,13 +156,12 @@ import Testing
             (.createToken(Self.token(.administrator, "", ["*"])), .beyondAuthor),
             (.createToken(Self.token(.application, "planoorder", ["*"])), .permission),
         ] as [(DirectoryCommand.Change, DirectoryObjection)] {
-            #expect(Self.objection(old, change, by: author) == nil, "\(change)")
             #expect(Self.objection(new, change, by: author) == expected, "\(change)")
         }
     }
 
     @Test func `an application's administrator has its roles, tokens and its people's roles`() {
-        let (_, new) = Self.withAdministrator()
+        let new = Self.withAdministrator()
         let author = TokenID(117)
         let reader = RoleRow(
             application: "planox2", slug: "reader", name: "", permissions: ["*"], reach: .all)
@@ -201,7 +190,7 @@ import Testing
     }
 
     @Test func `who held everything administers the cluster, and the last one stays`() throws {
-        var (_, new) = Self.both(
+        var new = Self.raised(
             Self.person(20, .employee, [Self.role("planoorder", "administrator")])
                 + Self.person(21, .client))
         #expect(new.administrators == [UserID(20)])
@@ -227,7 +216,7 @@ import Testing
     // MARK: Reach
 
     @Test func `reach is kept where it was, own where it is new, and given by those who have it`() {
-        let (_, upgraded) = Self.both(Self.person(22, .employee))
+        let upgraded = Self.raised(Self.person(22, .employee))
         #expect(
             upgraded.authority(of: TokenID(122), application: "")?.reach("events", "replay") == .all
         )
@@ -255,7 +244,7 @@ import Testing
         let maker = RoleRow(
             application: "planox2", slug: "founder", name: "",
             permissions: ["applications/create", "audit_events_fmp/create"], reach: .own)
-        let (_, new) = Self.both(
+        let new = Self.raised(
             [.createRole(maker)] + Self.person(24, .liaison, [Self.role("planox2", "founder")]))
         func objection(_ permissions: [String]) -> DirectoryObjection? {
             let role = RoleRow(
@@ -273,18 +262,18 @@ import Testing
 
     @Test func `a session lasts only while its user is remembered`() {
         let session = DirectoryTests.session(300, of: 10, remembers: true)
-        var (old, new) = Self.both([.createSession(session)])
+        let old = DirectoryTests.founded([.createSession(session)])
+        var new = Self.raised([.createSession(session)])
         #expect(old.standing(of: TokenID(300), at: DirectoryTests.time(24 * 30)) == .usable)
         #expect(new.standing(of: TokenID(300), at: DirectoryTests.time(24 * 30)) == .expired)
         var change = UserChange(id: UserID(10))
         change.remembersMe = true
         Self.make(.directory(.updateUser(change)), in: &new)
         #expect(new.standing(of: TokenID(300), at: DirectoryTests.time(24 * 30)) == .usable)
-        old = new
     }
 
     @Test func `people end their own sessions and nobody else's`() {
-        let (_, new) = Self.both(
+        let new = Self.raised(
             [.createSession(DirectoryTests.session(301, of: 10))] + Self.person(25, .client))
         let author = TokenID(100)
         #expect(Self.objection(new, .directory(.deleteSession(TokenID(301))), by: author) == nil)

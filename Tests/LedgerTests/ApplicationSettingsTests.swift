@@ -78,9 +78,7 @@ import Testing
         }
     }
 
-    @Test func `older rules know no settings, and applications' administrators change their own`()
-        throws
-    {
+    @Test func `applications' administrators change their own settings`() throws {
         func objection(_ directory: Directory, _ change: DirectoryCommand.Change, by id: TokenID)
             -> DirectoryObjection?
         {
@@ -91,8 +89,6 @@ import Testing
                 return error
             }
         }
-        let old = DirectoryTests.founded()
-        #expect(objection(old, Self.change(zone: "UTC"), by: TokenID(1)) == .permission)
         var new = Self.directory()
         #expect(objection(new, Self.change(zone: "UTC"), by: TokenID(1)) == nil)
         #expect(objection(new, Self.change("x"), by: TokenID(1)) == .unknownApplication)

@@ -94,10 +94,12 @@ struct SignInBench {
         let session = SessionRow(
             id: TokenID(newID()), user: UserID(newID()), application: "",
             secretDigest: DirectoryTests.digest, remembersMe: true)
-        return try directory.signIn(
+        var signIn = try directory.signIn(
             ProviderPerson(identity: identity, email: email), values: groups, session: session,
-            proven: knowsPassword ? directory.user(email: email)?.password : nil, rules: rules,
-            at: now)
+            proven: knowsPassword ? directory.user(email: email)?.password : nil, at: now)
+        // Entries of rules 5 have no values.
+        if rules < .v6 { signIn.values = nil }
+        return signIn
     }
 
     mutating func signIn(

@@ -31,14 +31,13 @@ import Testing
     private func use(
         _ reader: Identifier, _ position: UInt64 = 0, at seconds: Int64,
         in directory: inout Directory
-    ) -> (isNews: Bool, position: UInt64?, reader: Identifier?) {
+    ) -> (position: UInt64?, reader: Identifier?) {
         let use = SubscriptionUse(
             subscription: Self.id, reader: reader, position: Sequence(position))
-        let isNews = directory.isNews(use, at: Self.time(seconds))
         let fits = directory.apply(.directory(.useSubscriptions([use])), at: Self.time(seconds))
         #expect(fits)
         let row = directory.subscription(Self.id)
-        return (isNews, row?.position.value, row?.reader)
+        return (row?.position.value, row?.reader)
     }
 
     @Test(arguments: 0..<8)
@@ -57,21 +56,20 @@ import Testing
 
     @Test func `one reads at a time, until its lease is over`() {
         var directory = Self.directory()
-        #expect(use(Self.first, at: 0, in: &directory) == (true, 7, Self.first))
-        // It is there again, which nobody needs to know yet.
-        #expect(use(Self.first, at: 20, in: &directory) == (false, 7, Self.first))
-        #expect(use(Self.second, 90, at: 79, in: &directory) == (false, 7, Self.first))
-        #expect(use(Self.first, 12, at: 79, in: &directory) == (true, 12, Self.first))
-        #expect(use(Self.second, at: 138, in: &directory) == (false, 12, Self.first))
-        #expect(use(Self.second, at: 139, in: &directory) == (true, 12, Self.second))
+        #expect(use(Self.first, at: 0, in: &directory) == (7, Self.first))
+        #expect(use(Self.first, at: 20, in: &directory) == (7, Self.first))
+        #expect(use(Self.second, 90, at: 79, in: &directory) == (7, Self.first))
+        #expect(use(Self.first, 12, at: 79, in: &directory) == (12, Self.first))
+        #expect(use(Self.second, at: 138, in: &directory) == (12, Self.first))
+        #expect(use(Self.second, at: 139, in: &directory) == (12, Self.second))
         // A late report from the previous reader is ignored.
-        #expect(use(Self.first, 50, at: 140, in: &directory) == (false, 12, Self.second))
+        #expect(use(Self.first, 50, at: 140, in: &directory) == (12, Self.second))
     }
 
     @Test func `a position never goes back`() {
         var directory = Self.directory()
-        #expect(use(Self.first, 30, at: 0, in: &directory) == (true, 30, Self.first))
-        #expect(use(Self.first, 20, at: 1, in: &directory) == (false, 30, Self.first))
+        #expect(use(Self.first, 30, at: 0, in: &directory) == (30, Self.first))
+        #expect(use(Self.first, 20, at: 1, in: &directory) == (30, Self.first))
     }
 
     @Test func `names are the application's, and go with it`() throws {

@@ -13,7 +13,7 @@ import Testing
             generation: generation, holder: Identifier(high: random.next(), low: random.next()),
             action: random.next() % 2 == 0 ? .hold : .release,
             position: Sequence(random.next() >> 3))
-        return LeaseRequest(change, sentAt: Instant(nanoseconds: random.next()), rules: .v4)
+        return LeaseRequest(change, sentAt: Instant(nanoseconds: random.next()))
     }
 
     @Test func `an entry of leases has its golden bytes`() throws {

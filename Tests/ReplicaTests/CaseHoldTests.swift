@@ -14,8 +14,8 @@ struct CaseHoldTests {
     private static let erasure: DirectoryCommand.Change = .erase(
         uniqueID: Array("a".utf8), reason: "r")
 
-    private func leader(rules: LogRules = .newest) throws -> ScriptedNode {
-        var node = try ScriptedNode(members: 1, rules: rules)
+    private func leader() throws -> ScriptedNode {
+        var node = try ScriptedNode(members: 1)
         try node.lead()
         return node
     }
@@ -181,11 +181,5 @@ struct CaseHoldTests {
         try post([.init(note: 1)], on: &node)
         node.replica.clients = [ConnectedClient(id: ScriptedNode.gateway, version: .v5)]
         #expect(try outcome(of: Self.erasure, on: &node) == .held)
-    }
-
-    @Test func `older rules refuse a case hold`() throws {
-        var node: ScriptedNode = try leader(rules: .v3)
-        let hold: DirectoryCommand.Change = holdFuture(&node)
-        #expect(try outcome(of: hold, on: &node) == .refused)
     }
 }

@@ -15,9 +15,8 @@ import Testing
         for _ in 0..<4 { try node.write() }
     }
 
-    @Test(arguments: [LogRules.v3, .v4])
-    func `chat targets and upgraded alerts enter only a log with rules 4`(rules: LogRules) throws {
-        var node = try ScriptedNode(members: 1, rules: rules)
+    @Test func `chat targets and upgraded alerts enter the log`() throws {
+        var node = try ScriptedNode(members: 1)
         try node.lead()
         try commit(&node)
         let sink = SubscriptionRow(
@@ -31,15 +30,13 @@ import Testing
             try commit(&node)
         }
         let directory: Directory = node.replica.ledger.directory
-        #expect(directory.mail.rules.source == (rules == .v4 ? Self.chat : Self.mail))
-        #expect(directory.sinks.count == (rules == .v4 ? 1 : 0))
-        #expect(directory.isNews(.upgradeAlerts, at: .absent) == (rules == .v3))
+        #expect(directory.mail.rules.source == Self.chat && directory.sinks.count == 1)
+        #expect(!directory.isNews(.upgradeAlerts, at: .absent))
     }
 
-    @Test(arguments: [LogRules.v4, .v5], [Sink.Kind.ntfy, .pagerduty])
-    func `ntfy and PagerDuty enter only a log with rules 5`(rules: LogRules, kind: Sink.Kind) throws
-    {
-        var node = try ScriptedNode(members: 1, rules: rules)
+    @Test(arguments: [Sink.Kind.ntfy, .pagerduty])
+    func `ntfy and PagerDuty enter the log`(kind: Sink.Kind) throws {
+        var node = try ScriptedNode(members: 1)
         try node.lead()
         try commit(&node)
         let sink = SubscriptionRow(
@@ -60,6 +57,6 @@ import Testing
             directory.mail.rules.alerts.count, directory.sinks.count,
             directory.monitors.monitors.count,
         ]
-        #expect(counts == (rules == .v5 ? [1, 1, 1] : [0, 0, 0]))
+        #expect(counts == [1, 1, 1])
     }
 }

@@ -76,7 +76,7 @@ struct ColumnFileTests {
     @Test func `a count encodes missing segments unless scanning its own is cheaper`() throws {
         var settings: ColumnSettings = .small
         settings.missingSegments = 2
-        var node = try ColumnNode(seed: 3, settings, rules: .v3)
+        var node = try ColumnNode(seed: 3, settings, writesFiles: false)
         try node.post(entries: 40)
         #expect(node.files == [] && Int(node.missingCount ?? 0) == node.archive.segments.count)
         var request: SliceRequest = node.count
@@ -121,7 +121,7 @@ struct ColumnFileTests {
     @Test func `old segments in memory give way to new ones`() throws {
         var settings: ColumnSettings = .small
         (settings.memoryBytes, settings.missingSegments) = (120_000, 1_000)
-        var node = try ColumnNode(seed: 10, settings, rules: .v3)
+        var node = try ColumnNode(seed: 10, settings, writesFiles: false)
         try node.post(entries: 150)
         try node.compare(node.count)
         let encoded: Int = try node.store.statistics.encodedEntries

@@ -26,9 +26,10 @@ struct ColumnNode {
     var files: [String] { node.disk.names.filter(FileName.isColumns) }
     var missingCount: UInt32? { node.replica.status(now: node.now).columns?.missingSegments }
 
-    init(seed: UInt64, _ settings: ColumnSettings = .small, rules: LogRules = .newest) throws {
+    init(seed: UInt64, _ settings: ColumnSettings = .small, writesFiles: Bool = true) throws {
         events = DrawnEvents(seed: seed)
-        node = try ScriptedNode(members: 1, segmentBytes: 4_096, rules: rules, columns: settings)
+        node = try ScriptedNode(members: 1, segmentBytes: 4_096, columns: settings)
+        node.stallsColumnTasks = !writesFiles
         try node.lead()
     }
 

@@ -12,22 +12,11 @@ import Testing
 struct CompactedOwnersTests {
     private static let latest = CompactionOrder(policy: .latest, sealsFirst: true)
 
-    private func node(rules: LogRules = .newest) throws -> ScriptedNode {
-        var node = try ScriptedNode(members: 1, segmentBytes: 4_096, rules: rules)
+    private func node() throws -> ScriptedNode {
+        var node = try ScriptedNode(members: 1, segmentBytes: 4_096)
         try node.lead()
         try Author.make(on: &node)
         return node
-    }
-
-    private func raiseRules(of node: inout ScriptedNode) throws {
-        var record: [UInt8] = []
-        RecordEncoder.appendAdministration(
-            action: "cluster/upgrade", subject: "", details: Array("{}".utf8), application: "t",
-            writtenBy: ScriptedNode.administrator.description, to: &record)
-        node.ask(1, .raiseRules(record: record))
-        node.turn()
-        try node.write()
-        #expect(node.replica.rules == .newest)
     }
 
     /// The node as the next start finds it: what was taken away is in no cache.
@@ -110,45 +99,5 @@ struct CompactedOwnersTests {
         #expect(try node.post("1", by: .eve).verdict == .foreign)
         #expect(try node.post("1", by: .ada).verdict == .duplicate)
         #expect(try node.post("4", by: .ada).revision == Revision(4))
-    }
-
-    @Test func `behind stubs that name nobody the oldest revision that can be read decides`()
-        throws
-    {
-        var node = try node(rules: .v2)
-        for content in 0..<40 {
-            let author = content < 39 ? Author.ada : .bob
-            #expect(try node.post("\(content)", by: author).verdict == .appended)
-        }
-        try node.archiveAll()
-        try node.carryOut([.compact(Self.latest)])
-        #expect(try compacted(&node).count { $0 } == 39)
-        try raiseRules(of: &node)
-        node = try restarted(node)
-        #expect(try node.post("x", by: .ada).verdict == .foreign)
-        #expect(try node.post("x", by: .bob).revision == Revision(41))
-    }
-
-    @Test func `where nothing can be read, only who may revise everything does`() throws {
-        var node = try node(rules: .v2)
-        #expect(try node.post("1", by: .ada).verdict == .appended)
-        #expect(try node.post("2", by: .ada).verdict == .appended)
-        try node.archiveAll()
-        node.pass(10)
-        try node.carryOut([
-            .compact(
-                CompactionOrder(policy: .newerThan, keptMicroseconds: 1, sealsFirst: true))
-        ])
-        #expect(try compacted(&node) == [true, true])
-        try raiseRules(of: &node)
-        node = try restarted(node)
-        for author in [Author.ada, .server] {
-            #expect(try node.post("3", by: author).verdict == .foreign)
-        }
-        #expect(try node.post("3", by: .administrator).revision == Revision(3))
-        // That makes it nobody's event either, also for the next leader.
-        var next = try restarted(node)
-        #expect(try next.post("4", by: .server).verdict == .foreign)
-        #expect(try next.post("4", by: .administrator).revision == Revision(4))
     }
 }

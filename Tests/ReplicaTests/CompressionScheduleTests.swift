@@ -9,8 +9,8 @@ import Testing
 
 struct CompressionScheduleTests {
     /// The leader of three, started again on several archived segments. Nothing is compressed yet.
-    private func restarted(rules: LogRules = .newest) throws -> ScriptedNode {
-        var founded = try ScriptedNode(members: 3, segmentBytes: 6_000, rules: rules)
+    private func restarted() throws -> ScriptedNode {
+        var founded = try ScriptedNode(members: 3, segmentBytes: 6_000)
         try founded.lead()
         founded.acknowledge()
         for number in 0..<160 {
@@ -54,14 +54,6 @@ struct CompressionScheduleTests {
             #expect(start == 0 || node.disk.operationCount == operations)
             node = try ScriptedNode(on: node.disk, settings: node.settings)
         }
-    }
-
-    @Test func `nothing is compressed under earlier rules`() throws {
-        var node: ScriptedNode = try restarted(rules: .v3)
-        node.turn()
-        try node.write()
-        #expect(!compressed(node).contains(true))
-        #expect(!node.disk.names.contains(FileName.compressionMark))
     }
 
     @Test func `compression waits for room beside the log`() throws {

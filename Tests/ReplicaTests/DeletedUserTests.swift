@@ -28,8 +28,8 @@ struct DeletedUserTests {
     }
 
     /// Has Ada and Bob made, and Ada changed, in segments that are archived.
-    private func node(rules: LogRules = .newest) throws -> ScriptedNode {
-        var node = try ScriptedNode(members: 1, segmentBytes: 1_024, rules: rules)
+    private func node() throws -> ScriptedNode {
+        var node = try ScriptedNode(members: 1, segmentBytes: 1_024)
         try node.lead()
         try carryOut(1, .createUser(Self.row(Self.ada, "ada@example.com")), on: &node)
         var bob = UserRow(id: Self.bob, email: "bob@example.com")
@@ -76,17 +76,6 @@ struct DeletedUserTests {
         }
     }
 
-    private func raiseRules(of node: inout ScriptedNode) throws {
-        var record: [UInt8] = []
-        RecordEncoder.appendAdministration(
-            action: "cluster/upgrade", subject: "", details: Array("{}".utf8), application: "t",
-            writtenBy: ScriptedNode.administrator.description, to: &record)
-        node.ask(1, .raiseRules(record: record))
-        node.turn()
-        try node.write()
-        #expect(node.replica.rules == .newest)
-    }
-
     private func expectForgotten(_ node: ScriptedNode) {
         #expect(node.replica.ledger.retention.newestErasure == nil)
         for trace in Self.traces { #expect(node.disk.files(holding: trace) == [], "\(trace)") }
@@ -126,22 +115,11 @@ struct DeletedUserTests {
         }
     }
 
-    @Test(arguments: LogRules.allCases.filter { $0 < .v3 })
-    func `who was deleted under older rules goes when the rules are raised`(
-        rules: LogRules
-    ) throws {
-        var node = try node(rules: rules)
-        try carryOut(5, .deleteUser(Self.ada), on: &node)
-        #expect(node.disk.files(holding: "ada@example.com") == [FileName.segment(LogIndex(1))])
-        try raiseRules(of: &node)
-        expectForgotten(node)
-    }
-
     @Test func `where nobody was deleted, raised rules change no segment`() throws {
         var node = try ScriptedNode(members: 1, rules: .v2)
         try node.lead()
         try carryOut(1, .createUser(Self.row(Self.ada, "ada@example.com")), on: &node)
-        try raiseRules(of: &node)
+        #expect(node.replica.rules == .minimum)
         #expect(node.replica.ledger.retention.newestErasure == nil)
         #expect(node.replica.catalogue.archive.segments.allSatisfy { $0.generation == 0 })
     }

@@ -14,8 +14,8 @@ private struct Growth {
     var node: ScriptedNode
     var running: [UInt32] = []
 
-    init(voters: Int = 1, rules: LogRules = .newest) throws {
-        node = try ScriptedNode(members: voters, rules: rules)
+    init(voters: Int = 1) throws {
+        node = try ScriptedNode(members: voters)
         try node.lead()
         running = Array((1...UInt32(voters)).dropFirst())
         try run()
@@ -176,12 +176,6 @@ struct InvitationTests {
         try growth.ask(.change(.remove(NodeID(2))))
         try growth.add(2, isInvited: false)
         #expect(try growth.send([fetch(key: 7)]) == [unknown])
-    }
-
-    @Test func `older rules have no invitations`() throws {
-        var growth = try Growth(rules: .v5)
-        try growth.add(2, isInvited: false)
-        #expect(try growth.send([growth.invitation(2)]) == [.refused])
     }
 
     @Test func `a restore drops the invitations`() throws {

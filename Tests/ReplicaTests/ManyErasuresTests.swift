@@ -18,9 +18,9 @@ struct ManyErasuresTests {
 
     /// A single node with so many events. With a pause, no round begins until time passes.
     private func leader(
-        events count: Int, rules: LogRules = .newest, pause: UInt64 = 0, lookups: Int = 8_192
+        events count: Int, pause: UInt64 = 0, lookups: Int = 8_192
     ) throws -> ScriptedNode {
-        let founded = try ScriptedNode(members: 1, rules: rules)
+        let founded = try ScriptedNode(members: 1)
         var settings: ReplicaSettings = founded.settings
         settings.erasurePauseNanoseconds = pause
         settings.lookupsPerTurn = lookups
@@ -120,14 +120,6 @@ struct ManyErasuresTests {
         #expect(node.replica.ledger.retention.erased.isEmpty)
     }
 
-    @Test func `older rules refuse a batch`() throws {
-        var node: ScriptedNode = try leader(events: 1, rules: .v3)
-        node.command(50, Self.batch([Self.id(0)]))
-        node.turn()
-        try node.write()
-        #expect(try node.replies().map(\.outcome) == [.refused])
-    }
-
     /// One more erasure comes before each write, so that the log is never without a newer one.
     private func eraseWithoutPause(_ numbers: Range<Int>, _ node: inout ScriptedNode) throws {
         for number in numbers {
@@ -153,16 +145,5 @@ struct ManyErasuresTests {
         try again.write()
         #expect(again.replica.ledger.retention.erased.map(\.sequences.count).allSatisfy { $0 == 1 })
         #expect(again.replica.ledger.retention.pending.isEmpty && !isStored(119, again))
-    }
-
-    @Test func `under older rules erasures that go on make few segments`() throws {
-        var node: ScriptedNode = try leader(events: 120, rules: .v3, pause: 15_000_000)
-        try eraseWithoutPause(0..<120, &node)
-        #expect(node.replica.ledger.retention.sealCount <= 6)
-        try node.write()
-        node.pass(20)
-        node.turn()
-        try node.write()
-        #expect(node.replica.ledger.retention.pending.isEmpty && !isStored(0, node))
     }
 }

@@ -10,8 +10,8 @@ import Testing
 
 /// Tests of which writers may revise an event.
 struct OwnersTests {
-    private func node(rules: LogRules = .newest) throws -> ScriptedNode {
-        var node = try ScriptedNode(members: 1, segmentBytes: 4_096, rules: rules)
+    private func node() throws -> ScriptedNode {
+        var node = try ScriptedNode(members: 1, segmentBytes: 4_096)
         try node.lead()
         try Author.make(on: &node)
         return node
@@ -114,18 +114,15 @@ struct OwnersTests {
         #expect(try node.post("5", by: .eve).verdict == .tokenRefused)
     }
 
-    @Test(arguments: [(LogRules.v5, "planoorder"), (.v6, "planox2")])
-    func `a revision for another application is filed under the owner's`(
-        rules: LogRules, filed: String
-    ) throws {
-        var node = try node(rules: rules)
+    @Test func `a revision for another application is filed under the owner's`() throws {
+        var node = try node()
         #expect(try node.post("1", by: .server).verdict == .appended)
         let other = Author(credential: Author.administrator.credential, application: "planoorder")
         let receipt = try node.post("2", by: other)
         let found = node.replica.log.entry(holding: receipt.sequence, &node.current)
         let writer = try node.replica.log.storedWriter(
             of: receipt.sequence, in: try #require(found))
-        #expect(writer?.application == Array(filed.utf8))
+        #expect(writer?.application == Array("planox2".utf8))
         #expect(try newestOwner(node) == 3)
         #expect(try node.post("2", by: other).leafHash == receipt.leafHash)
         #expect(try node.post("3", by: .order).verdict == .foreign)
@@ -238,13 +235,4 @@ struct OwnersTests {
     }
 
     // MARK: Rules
-
-    @Test func `everybody may revise everything until the rules are raised`() throws {
-        var node = try node(rules: .v2)
-        #expect(try node.post("1", by: .ada).verdict == .appended)
-        #expect(try node.post("1", by: .bob).verdict == .duplicate)
-        #expect(try node.post("2", by: .bob).revision == Revision(2))
-        #expect(try newestOwner(node) == nil)
-        #expect(try node.post("3", by: .order, expected: 1).verdict == .conflict)
-    }
 }

@@ -101,9 +101,8 @@ struct RemovalRowTests {
         #expect(try rows(&node, reach: shop) == expected)
     }
 
-    @Test(arguments: [LogRules.v5, .v6])
-    func `from rules 6 on a released hold restarts a run by age`(rules: LogRules) throws {
-        var node = try ScriptedNode(members: 3, rules: rules)
+    @Test func `a released hold restarts a run by age`() throws {
+        var node = try ScriptedNode(members: 3)
         try node.lead()
         node.acknowledge()
         try node.submit(1, [.init(note: 1)])
@@ -118,24 +117,13 @@ struct RemovalRowTests {
         }
         let ledger = node.replica.ledger
         let running = try #require(ledger.retention.run)
-        #expect((running.restartedAt > running.index) == (rules == .v6))
-        guard rules == .v6 else { return }
+        #expect(running.restartedAt > running.index)
         var state: [UInt8] = []
         ledger.appendState(to: &state)
         var cursor = ByteCursor(0..<state.count)
         let read = try Ledger(
             state: &cursor, state.span, seed: node.replica.log.index.seed, archive: nil)
         #expect(read.retention.run == running)
-    }
-
-    @Test func `older rules list nothing`() throws {
-        var node = try ScriptedNode(members: 1, rules: .v5)
-        try node.lead()
-        try node.submit(1, [.init(note: 1)])
-        node.turn()
-        try run(1, Self.byAge, on: &node)
-        #expect(node.replica.catalogue.archive.segments[0].generation == 1)
-        #expect(try rows(&node).isEmpty)
     }
 
     @Test func `a step with too many ranges makes readers start again on the new files`() throws {
@@ -152,7 +140,7 @@ struct RemovalRowTests {
         let many = (0..<UInt64(RemovedRanges.stepLimit)).map { Sequence(2 * $0)...Sequence(2 * $0) }
         node.replica.archive.compacting.parts[0].readers.add(many, for: .all)
         node.turn()
-        let stage = try #require(part.stage(under: .v6))
+        let stage = try #require(part.stage)
         node.report(from: 2, .init(compaction: part.open.index, stage: stage))
         try node.settle()
         #expect(try rows(&node, hasPeers: true) == [#""restart":{"reason":"unlisted"}}"#])

@@ -16,8 +16,8 @@ struct RoomBudgetTests {
     private static let secret = Array("secret;".utf8)
 
     /// A single node with a revision of the secret event in each of its compressed segments.
-    private func leader(events: Int = 900, rules: LogRules = .newest) throws -> ScriptedNode {
-        var founded = try ScriptedNode(members: 1, segmentBytes: Self.segmentBytes, rules: rules)
+    private func leader(events: Int = 900) throws -> ScriptedNode {
+        var founded = try ScriptedNode(members: 1, segmentBytes: Self.segmentBytes)
         try founded.lead()
         for number in 0..<events {
             let id = number % 15 == 0 ? "secret;" : "e\(number / 2)"
@@ -82,13 +82,6 @@ struct RoomBudgetTests {
         #expect(steps.count > 3)
         #expect(node.replica.ledger.retention.pending.isEmpty && !hasSecret(node))
         #expect(try node.rowCount(of: Self.secret) == 0)
-    }
-
-    @Test func `under rules 4 a round is one step`() throws {
-        var node = try leader(events: 400, rules: .v4)
-        node.command(1, .erase(uniqueID: Self.secret, reason: "r"))
-        try work(&node) { #expect($0.replica.ledger.retention.open?.compaction.isPartial != true) }
-        #expect(node.replica.ledger.retention.pending.isEmpty && !hasSecret(node))
     }
 
     @Test func `outputs of compressed segments are never stored uncompressed`() throws {

@@ -42,6 +42,8 @@ struct ScriptedNode {
     /// Handed to the log writer and not yet written.
     var tasks: [LogTask] = []
     var maintenance: [MaintenanceTask] = []
+    /// Whether the maintainer never finishes a task about column files.
+    var stallsColumnTasks: Bool = false
     var reads: [ReadJob] = []
     /// Events and commands that tests of owners have sent.
     var posts: UInt64 = 0
@@ -152,6 +154,7 @@ struct ScriptedNode {
             let files = maintenance
             maintenance = []
             for task in files {
+                if case .columns = task, stallsColumnTasks { continue }
                 replica.maintained(try maintainer.perform(task, within: settings.budget), &current)
             }
             turn()
@@ -170,6 +173,7 @@ struct ScriptedNode {
         maintenance = []
         var reports: [MaintenanceReport] = []
         for task in files {
+            if case .columns = task, stallsColumnTasks { continue }
             let report = try maintainer.perform(task, within: settings.budget)
             reports.append(report)
             replica.maintained(report, &current)

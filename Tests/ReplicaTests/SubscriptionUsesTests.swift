@@ -6,7 +6,7 @@ import Testing
 
 @testable import Replica
 
-/// Tests of how a leader logs the use of subscriptions and reads of events.
+/// Tests of how a leader logs new subscriptions and reads of events.
 @Suite struct SubscriptionUsesTests {
     private static func row(_ id: UInt64) -> SubscriptionRow {
         SubscriptionRow(
@@ -14,57 +14,16 @@ import Testing
             term: "", maker: "1", position: .greatest)
     }
 
-    private static func uses(_ ids: ClosedRange<UInt64>, _ position: UInt64) -> [SubscriptionUse] {
-        ids.map {
-            SubscriptionUse(
-                subscription: row($0).id, reader: Identifier(high: 1, low: $0),
-                position: Sequence(position))
-        }
-    }
-
-    private func node(rules: LogRules = .newest) throws -> ScriptedNode {
-        var node = try ScriptedNode(members: 1, rules: rules)
+    private func node() throws -> ScriptedNode {
+        var node = try ScriptedNode(members: 1)
         try node.lead()
         try node.carryOut((1...9).map { .directory(.createSubscription(Self.row($0))) })
         return node
     }
 
-    private func positions(_ node: ScriptedNode) -> Set<UInt64> {
-        Set(node.replica.ledger.directory.subscriptions.map(\.position.value))
-    }
-
-    @Test func `all that readers say within a second is one entry`() throws {
-        var node = try node(rules: .v3)
-        // Each begins behind the administrative event that made it.
-        #expect(positions(node) == Set(1...9))
-        // Only holders have a position.
-        node.replica.noteUses(Self.uses(1...9, 0))
-        node.turn()
-        try node.write()
-        node.pass(1_000)
-        let start = node.replica.ledger.applied
-        node.replica.noteUses(Self.uses(1...9, 20))
-        node.turn()
-        try node.write()
-        #expect(node.replica.ledger.applied == start.next && positions(node) == [20])
-        for position in 21...30 {
-            node.pass(50)
-            node.replica.noteUses(Self.uses(1...9, UInt64(position)))
-            node.turn()
-            try node.write()
-        }
-        #expect(node.replica.ledger.applied == start.next && positions(node) == [20])
-        #expect(node.replica.nextDeadline() <= node.now.advanced(byNanoseconds: 500_000_000))
-        node.pass(500)
-        node.turn()
-        try node.write()
-        #expect(node.replica.ledger.applied == start.next.next && positions(node) == [30])
-        // Nothing new is nothing to write.
-        node.pass(2_000)
-        node.replica.noteUses(Self.uses(1...9, 30) + Self.uses(77...78, 30))
-        node.turn()
-        try node.write()
-        #expect(node.replica.ledger.applied == start.next.next)
+    @Test func `a subscription begins behind the record of its creation`() throws {
+        let rows = try node().replica.ledger.directory.subscriptions
+        #expect(Set(rows.map(\.position.value)) == Set(1...9))
     }
 
     @Test func `who looks at an event is on record by the event's mark`() throws {

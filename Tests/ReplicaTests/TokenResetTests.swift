@@ -10,7 +10,7 @@ struct TokenResetTests {
     private let reset: TokenReset = .init(
         id: TokenID(9), secretDigest: [UInt8](repeating: 7, count: 32))
 
-    @Test(arguments: LogRules.allCases)
+    @Test(arguments: [LogRules.minimum, .newest])
     func `a repeated reset makes one token, once a majority has it`(rules: LogRules) throws {
         var node = try ScriptedNode(members: 3, rules: rules)
         var progress = [node.request(reset)]

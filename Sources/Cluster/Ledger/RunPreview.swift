@@ -30,7 +30,7 @@ extension Ledger {
             inputs: [], cut: run.cut, policy: run.policy.rawValue, policyVersion: state.version,
             timeBound: run.timeBound, generation: 1,
             expiry: ExpiryStep(applications: order.applications.map { $0.bound(at: time) }),
-            shortensDigests: rules.version >= .v6)
+            shortensDigests: true)
         compaction.unread = unreadRanges(sparedBy: run)
         let step: OpenCompaction = state.makeStep(
             compaction, at: last.next, time: time, end: nextSequence, users: directory.subjects,

@@ -21,7 +21,7 @@ package enum LeaseFrames {
             }
             let change = try LeaseChange(&cursor, bytes)
             let sentAt = Instant(nanoseconds: try cursor.integer(bytes))
-            requests.append(LeaseRequest(change, sentAt: sentAt, rules: .v4))
+            requests.append(LeaseRequest(change, sentAt: sentAt))
         }
         return requests
     }

@@ -62,7 +62,6 @@ extension Replica {
         switch chore {
         case .bookkeeping:
             proposeMail(&turn)
-            proposeSubscriptionUses(&turn)
             advanceLeases(&turn)
         case .administration:
             // In front: whoever asks for the status behind the answer sees what was done.
@@ -100,10 +99,8 @@ extension Replica {
         switch chore {
         case .bookkeeping:
             // The deadlines of mail follow the wall clock, which may jump.
-            guard mailing.reports.isEmpty, mailing.deadline == nil, subscribing.isEmpty else {
-                return .zero
-            }
-            return log.serves && keepsLeases ? leases.idleUntil : .never
+            guard mailing.reports.isEmpty, mailing.deadline == nil else { return .zero }
+            return log.serves ? leases.idleUntil : .never
         case .administration: return administration.isIdle(log) ? .never : .zero
         case .archive:
             return administration.measurement?.isOver == false ? .zero : archive.idleUntil(log)

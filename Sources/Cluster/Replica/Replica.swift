@@ -34,7 +34,6 @@ package struct Replica {
     /// Uses of sessions that wait to be recorded, the newest of each session.
     var sessionUses: [TokenID: Timestamp] = [:]
     var mailing = PendingMail()
-    var subscribing = PendingSubscriptionUses()
     var leases: LeaseKeeper = .init()
     /// The newest request of `daybook token reset`, and the node on which it was made.
     var pendingReset: (reset: TokenReset, node: NodeID)?
@@ -91,7 +90,6 @@ package struct Replica {
         // While leadership is handed over nothing is done about these, however late.
         if log.serves { deadline = min(deadline, administration.deadline) }
         if let mail = mailing.deadline { deadline = min(deadline, mail) }
-        if let uses = subscribing.deadline { deadline = min(deadline, uses) }
         if let expiry = leases.deadline { deadline = min(deadline, expiry) }
         return archive.isSwapping || log.awaitsRaise ? deadline : min(deadline, tree.deadline(log))
     }
@@ -368,7 +366,6 @@ package struct Replica {
         administration.stopLeading(&turn)
         sessionUses.removeAll()
         mailing = PendingMail()
-        subscribing = PendingSubscriptionUses()
         leases = LeaseKeeper()
         chores.wakeAll()
     }

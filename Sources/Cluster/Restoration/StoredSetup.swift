@@ -7,7 +7,6 @@ package import SegmentLog
 /// The parts of a stored log's state on which the advice about its directory depends.
 package struct StoredSetup {
     package let members: [Member]
-    package let rules: LogRules
     package let targets: [TargetRow]
     package let provider: IdentityProvider?
     package let mailServer: MailServer?
@@ -34,7 +33,6 @@ package struct StoredSetup {
 
     private init(_ ledger: Ledger) {
         members = ledger.membership.rows.map { Member(id: $0.id, address: $0.address) }
-        rules = ledger.rules.version
         targets = ledger.directory.targets.rows
         provider = ledger.directory.provider
         mailServer = ledger.directory.mailServer

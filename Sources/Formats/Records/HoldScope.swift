@@ -46,12 +46,6 @@ package struct HoldScope: Equatable, Sendable {
     /// The only application whose events it covers; nil if it covers those of all.
     package var owner: String? { application.map { String(decoding: $0.slug, as: UTF8.self) } }
 
-    /// The oldest rules that can store it.
-    package var rules: LogRules {
-        if hasStartTimes { return .v6 }
-        return scriptName?.count ?? 0 > Limits.shortStringBytes ? .v5 : .v4
-    }
-
     package var hasStartTimes: Bool { startedSince != nil || startedBefore != nil }
 
     /// A compacted stub has neither script nor start time, so only scopes without them cover it.

@@ -213,13 +213,10 @@ package struct LeaseRequest: Equatable, Sendable {
     package let change: LeaseChange
     /// The send time on the gateway's clock, for the grant to repeat. `.zero` asks for no grant.
     package let sentAt: Instant
-    /// The log's rules as the sender knows them. They decide how the request is sent.
-    package let rules: LogRules
 
-    package init(_ change: LeaseChange, sentAt: Instant = .zero, rules: LogRules) {
+    package init(_ change: LeaseChange, sentAt: Instant = .zero) {
         self.change = change
         self.sentAt = sentAt
-        self.rules = rules
     }
 }
 

@@ -94,17 +94,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         }
     }
 
-    package var boundsErasureRounds: Bool { self >= .v4 }
-    package var takesStepsBetweenRounds: Bool { self >= .v5 }
-    package var shortensDigests: Bool { self >= .v6 }
-    package var sendsOwnProblems: Bool { self >= .v6 }
-    /// An erasure may name its unique_id by the mark alone.
-    package var erasesByMark: Bool { self >= .v8 }
-    package var resetsSubscriptions: Bool { self >= .v8 }
     /// A compaction run can be stopped, and the log records its end with what it removed.
     package var recordsRunEnds: Bool { self >= .v8 }
-    /// Every leader can count what readers would lose by a compaction.
-    package var previewsReaderLosses: Bool { self >= .v8 }
     /// While the log's time is ahead, the leader records its clock, and durations go by that.
     package var recordsClock: Bool { self >= .v8 }
     /// A pinged run's end also ends the watches of the starts that it repeated.
@@ -128,11 +119,6 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var limitsClients: Bool { self >= .v9 }
     /// Every leader knows a submitted record's `RecoveredMark`.
     package var placesRecoveredRevisions: Bool { self >= .v9 }
-
-    /// Whether a log whose time is so many milliseconds ahead makes alerts noticeably late.
-    package func delaysWaits(whileAhead milliseconds: UInt64) -> Bool {
-        !recordsClock && milliseconds > 60_000
-    }
 
     package static func < (left: LogRules, right: LogRules) -> Bool {
         left.rawValue < right.rawValue

@@ -178,19 +178,10 @@ package struct ClusterClient {
         send(.sessionUses, to: leader) { SessionUses.append(uses, to: &$0) }
     }
 
-    package mutating func report(_ uses: [SubscriptionUse]) {
-        // Where the directory has subscriptions, all nodes speak the protocol that has them.
-        guard !uses.isEmpty, let leader else { return }
-        send(.subscriptionUses, to: leader) { SubscriptionUses.append(uses, to: &$0) }
-    }
-
     /// Tells the leader about mail, when there is one; as with uses of sessions.
     package mutating func report(_ reports: [MailReport]) {
         guard !reports.isEmpty, let leader else { return }
-        let versions = nodes.first { $0.id == leader }?.versions
-        let version = versions.flatMap { PeerVersion(common: $0) } ?? .v3
-        let known = version >= .v5 ? reports : reports.compactMap(\.older)
-        send(.mailReports, to: leader) { MailReports.append(known, to: &$0) }
+        send(.mailReports, to: leader) { MailReports.append(reports, to: &$0) }
     }
 
     mutating func takeID() -> UInt64 {

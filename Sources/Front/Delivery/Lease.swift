@@ -6,17 +6,13 @@ package import Records
 // - it ends here, on the monotonic clock, before a leader lets anybody else have it
 // - it is valid only while the directory names this gateway
 
-/// One gateway's side of a lease: when to ask for it, and how long it may be relied on.
-///
-/// Under rules 4 the leader confirms each renewal with a grant. Under rules 3 each renewal is an
-/// entry, and the confirmation is the new end that the directory shows.
+/// One gateway's side of a lease: when to ask for it, and how long it may be relied on. The leader
+/// confirms each renewal with a grant.
 package struct Lease: Sendable {
     /// Between two requests.
     package static let requestNanoseconds: UInt64 = 1_000_000_000
     /// Taken off each term, because the leader's clock may run faster than this one.
     static let driftNanoseconds: UInt64 = 1_000_000_000
-    /// The same under rules 3, where the wall clocks of two leaders may differ.
-    static let skewNanoseconds: UInt64 = 5_000_000_000
 
     /// The change in the lease since the last check. After anything but `unchanged`, work starts
     /// again at the directory's position.
@@ -39,8 +35,6 @@ package struct Lease: Sendable {
     private var requestedAt: Instant?
     /// When this gateway first wanted the lease and found it free.
     private var freeSince: Instant?
-    /// Under rules 3: when the oldest request was sent whose entry has not been seen.
-    private var unconfirmedSince: Instant?
 
     package init(holder: Identifier, record: LeaseRecord, now: Instant) {
         self.holder = holder
@@ -77,27 +71,17 @@ package struct Lease: Sendable {
         changedAt = now
         requestedAt = nil
         freeSince = nil
-        if !isMine || record.until == .absent {
-            validUntil = .zero
-        } else if record.until != .untilReleased, let since = unconfirmedSince {
-            validUntil = since.advanced(
-                byNanoseconds: record.loggedTermNanoseconds - Self.skewNanoseconds)
-        }
-        // This also forgets a claim that another gateway won: it must not date a later lease.
-        unconfirmedSince = nil
+        if !isMine || record.until == .absent { validUntil = .zero }
     }
 
     /// The claim or renewal to send now, if one is due. Call it at every look while the lease is
     /// wanted; without that the lease expires. A claim waits `claimDelayNanoseconds`, so that less
     /// busy gateways come first.
     package mutating func request(
-        position: Sequence = .zero, claimDelayNanoseconds: UInt64 = 0, rules: LogRules,
-        at moment: Moment
+        position: Sequence = .zero, claimDelayNanoseconds: UInt64 = 0, at moment: Moment
     ) -> LeaseRequest? {
         let now: Instant = moment.now
-        if isMine {
-            guard rules >= .v4 || needsEntry(position: position, at: moment) else { return nil }
-        } else {
+        if !isMine {
             guard isFree(at: moment) else { return nil }
             let since: Instant = freeSince ?? now
             freeSince = since
@@ -107,16 +91,9 @@ package struct Lease: Sendable {
             return nil
         }
         requestedAt = now
-        if rules >= .v4 {
-            // This request turns a lease of rules 3 into one with a term that may be shorter.
-            validUntil = min(validUntil, end(from: now))
-            unconfirmedSince = nil
-        } else {
-            unconfirmedSince = unconfirmedSince ?? now
-        }
         let change: LeaseChange = record.change(
             .hold, by: holder, position: isMine ? position : .zero)
-        return LeaseRequest(change, sentAt: now, rules: rules)
+        return LeaseRequest(change, sentAt: now)
     }
 
     /// When `request` may have something to send, unless the directory changes before.
@@ -134,15 +111,6 @@ package struct Lease: Sendable {
             || moment.now.nanoseconds(since: changedAt) >= record.loggedTermNanoseconds
     }
 
-    /// Under rules 3: whether there is a position to log, or half of the term is over.
-    private func needsEntry(position: Sequence, at moment: Moment) -> Bool {
-        let half: UInt64 = record.loggedTermNanoseconds / 2
-        if record.subject == .mail { return !isValid(forNanoseconds: half, now: moment.now) }
-        // The leader ignores earlier renewals, which would date the next one too early.
-        return position > record.position
-            || record.until < moment.wall.advanced(byMicroseconds: Int(half / 1_000))
-    }
-
     /// Extends the lease. Grants for anything else are ignored.
     package mutating func receive(_ grant: LeaseGrant) {
         guard grant.subject == record.subject, grant.createdAt == record.generation.createdAt,
@@ -157,9 +125,9 @@ package struct Lease: Sendable {
 
     /// Lets others have the lease at once; nil if this gateway does not hold it. Only for a gateway
     /// that ends: a release that arrives late would end a lease that it claimed afterwards.
-    package mutating func release(position: Sequence = .zero, rules: LogRules) -> LeaseRequest? {
+    package mutating func release(position: Sequence = .zero) -> LeaseRequest? {
         guard isMine, record.until != .absent else { return nil }
         validUntil = .zero
-        return LeaseRequest(record.change(.release, by: holder, position: position), rules: rules)
+        return LeaseRequest(record.change(.release, by: holder, position: position))
     }
 }

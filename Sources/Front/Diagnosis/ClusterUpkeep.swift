@@ -162,13 +162,6 @@ extension ClusterExamination {
         let ahead = lags.isEmpty ? 0 : lags[(lags.count - 1) / 2]
         let clocks = lags.first ?? 0 >= Self.clockMilliseconds ? "all" : "most"
         guard ahead >= Self.clockMilliseconds else { return }
-        let rules = view.upgrade.flatMap { LogRules(rawValue: UInt32(clamping: $0.rules)) }
-        let delaysWaits = rules?.delaysWaits(whileAhead: ahead) ?? false
-        let remedy =
-            delaysWaits
-            ? ". Until the upgrade is finished, monitors and alert rules may stay silent, mutes may "
-                + "not hold, sessions last too long, and no heartbeat is sent."
-            : ". If the clocks are right, select events by sequence or by start time until then."
         findings.append(
             Finding(
                 .logAhead,
@@ -181,8 +174,9 @@ extension ClusterExamination {
                     + "periods of recording that begin or end among them are refused. Tokens whose end "
                     + "the log's time has passed stay expired: create new ones. "
                     + "Compaction by age does not run while the gap exceeds 5 minutes, and other "
-                    + "scheduled compactions may wait as long. No event is lost" + remedy,
-                command: daybook(delaysWaits ? "upgrade status" : "status")))
+                    + "scheduled compactions may wait as long. No event is lost. If the clocks are right, "
+                    + "select events by sequence or by start time until then.",
+                command: daybook("status")))
     }
 
     // MARK: Compactions and erasures

@@ -281,7 +281,7 @@ extension GatewayServer {
     func submit(_ plan: CommandPlan, from source: RequestSource, exchange: ExchangeID, now: Instant)
     {
         var record = plan.record
-        core.state.origin(of: plan, from: source)?.put(in: &record)
+        core.state.origin(of: plan, from: source).put(in: &record)
         let basis = core.state.directory?.basis(of: plan.command.change)
         cluster.command(plan.command, record: record, basis: basis, exchange: exchange, now: now)
     }

@@ -40,7 +40,7 @@ final class GatewayLoops: Sendable {
     let monitorProblem: Locked<String?> = .init(nil)
     /// The result of the first loop's `RestartCheck`, for the status of all.
     let restartObstacles: Locked<RestartObstacles> = .init(RestartObstacles())
-    /// The time at which this gateway first saw rules that record backups.
+    /// The time at which this gateway first had a confirmed directory.
     let recordsBackupsSince: Locked<Timestamp?> = .init(nil)
     let hasBackupTimer: Bool =
         SmallFile.exists("/run/systemd/system")

@@ -99,9 +99,7 @@ extension GatewayServer {
     }
 
     private func backups(wasUpgraded: Bool) -> BackupsView? {
-        guard core.state.logRules >= .v6, let book = core.state.directory?.backups else {
-            return nil
-        }
+        guard let book = core.state.directory?.backups else { return nil }
         var view = BackupStatus.view(book, now: Self.wall)
         view.hasTimer = loops.hasBackupTimer
         // The state lacks the time of the upgrade, which is no later than this.

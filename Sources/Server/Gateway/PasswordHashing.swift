@@ -44,8 +44,7 @@ extension GatewayServer {
         }
         guard let digest else { return refuse(.cannotHash, on: .compatible, connection, now: now) }
         let plan = work.resume(
-            digest: digest, otherDigest: otherDigest, rules: leaderStatus?.rules.version,
-            at: moment(now),
+            digest: digest, otherDigest: otherDigest, at: moment(now),
             requestID: connection.requestID, core.state, &core.features.rateLimits)
         carryOut(plan, connection, now: now)
     }

@@ -53,7 +53,7 @@ final class RefusalRecorder: BackgroundWork {
             schedule.add(&loop.core.features.rateLimits.refusedAttempts)
             return mayRecord ? schedule.takeRecords(now: now, isLast: isLast, loop.core.state) : []
         }
-        for record in records where loop.core.state.logRules >= .v5 {
+        for record in records {
             let request = Identifier(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
             lastExchange += 1
             unconfirmed[lastExchange] = (.refusals(request: request), record)

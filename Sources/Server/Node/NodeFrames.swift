@@ -77,8 +77,8 @@ extension NodeServer: NodeSpeaker {
         case .clusterCommand:
             replica.cluster(try ClusterCommand(payload, bytes), from: client, &turn)
         case .sessionUses: replica.noteUses(try SessionUsesFrame.uses(payload, bytes))
-        case .subscriptionUses:
-            replica.noteUses(try SubscriptionUsesFrame.uses(payload, bytes))
+        // A gateway of 0.7.0 sends these until it hears that old rules were raised, and then claims leases.
+        case .subscriptionUses: _ = try SubscriptionUsesFrame.uses(payload, bytes)
         case .leaseRequests:
             replica.noteLeases(try LeaseFrames.requests(payload, bytes), from: client, &turn)
         case .gatewayPresence:

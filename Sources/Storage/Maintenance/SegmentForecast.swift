@@ -2,7 +2,7 @@ import Bytes
 package import Columns
 import Compaction
 import Records
-package import RevisionTables
+import RevisionTables
 import SegmentLog
 
 /// How a node stores its archive once a run is over.
@@ -11,7 +11,6 @@ package struct SettledStorage: Equatable, Sendable {
     package var compressedCount: Int = 0
     /// nil if segments get no column files.
     package var columns: ColumnRecipe?
-    package var indexFormat: TableFormat = .wide
 
     package init() {}
 }
@@ -132,7 +131,7 @@ struct SegmentForecast<D: Disk> {
             return settled(
                 rows.tableByteCount(
                     sequences: segment.firstSequence..<segment.nextSequence,
-                    format: storage.indexFormat))
+                    format: .short))
         }
         guard
             let table = tables.tables.first(where: { $0.sequences.contains(segment.firstSequence) })

@@ -366,8 +366,7 @@ struct DamageAdvice {
     /// Whether state, index and tree cover the segments, so that a start need not read them.
     private func starts(without segments: [SegmentDescriptor]) -> Bool {
         guard case .success(let recovered) = checks.recovery, let state = recovered.state,
-            !checks.damaged.contains(where: { remedy(for: $0) == .rebuild }),
-            let setup, setup.rules >= .v5
+            !checks.damaged.contains(where: { remedy(for: $0) == .rebuild }), setup != nil
         else { return false }
         let hashed = (try? EventHashes.storedRoot(on: directory.disk))?.size ?? 0
         let indexed = ((try? directory.disk.list()) ?? []).compactMap { TableName($0)?.sequences }

@@ -22,7 +22,6 @@ struct AccessGateway {
     init() {
         gateway = TestGateway(hasDirectory: false)
         gateway.core.state.directory = AccessDirectory.directory()
-        gateway.core.state.logRules = .v4
         let writers = [
             (AccessEvents.ofToken, "imports"), (AccessEvents.ofOtherToken, "orders"),
             (AccessEvents.ofPerson, "somebody"),
@@ -42,12 +41,6 @@ struct AccessGateway {
         var copy = self
         if access.route.contains("/v1/targets") { copy.storeTargets() }
         if access.route == "POST /v1/compactions" { copy.gateway.core.state.logRules = .v9 }
-        if access.route.contains("/v1/mail") { copy.gateway.core.state.logRules = .v6 }
-        if ["*/reset", "/compactions/stop", "/erasures/marks"].contains(
-            where: access.route.hasSuffix)
-        {
-            copy.gateway.core.state.logRules = .v8
-        }
         if InvitationAccessCases.all.contains(where: { $0.route == access.route }) {
             InvitationAccessCases.prepare(&copy.gateway)
         }
@@ -57,13 +50,11 @@ struct AccessGateway {
     }
 
     private mutating func addQuietTime() {
-        gateway.core.state.logRules = .v5
         gateway.make(.monitor(.addQuietTime(name: "planox2", QuietTime())), at: gateway.wall)
     }
 
     private mutating func storeProvider() {
         let (key, issuer) = (SecretKey.random(), "https://id.example.com")
-        gateway.core.state.logRules = .v5
         gateway.core.state.targetSite.key = key
         let secret = IdentityProvider.encrypt(
             "secret", issuer: issuer, key: key,
@@ -75,7 +66,6 @@ struct AccessGateway {
 
     private mutating func storeTargets() {
         let key = SecretKey.random()
-        gateway.core.state.logRules = .v5
         gateway.core.state.targetSite.key = key
         for name in ["hook", "unused"] {
             let row = TargetRow(

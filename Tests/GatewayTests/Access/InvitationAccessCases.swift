@@ -22,7 +22,6 @@ enum InvitationAccessCases {
         }
 
     static func prepare(_ gateway: inout TestGateway) {
-        gateway.core.state.logRules = .v6
         gateway.core.state.hostSecrets = HostSecrets(
             invitationKey: { secret }, archive: { _ in [] })
         gateway.isEncrypted = true

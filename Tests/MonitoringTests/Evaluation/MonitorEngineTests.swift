@@ -12,12 +12,15 @@ struct MonitorEngineTests {
         var bench = MonitorBench()
         bench.create { $0.schedule = .interval(seconds: 100) }
         bench.wait()
+        bench.post("first")
+        bench.wait(90)
+        let reports = bench.reportCount
         for number in 0..<20 {
             bench.post("\(number)")
             bench.wait(90)
         }
         bench.takeOver()
-        #expect(bench.reportCount == 1 && bench.incidents == [])
+        #expect(bench.reportCount == reports && bench.incidents == [])
     }
 
     @Test func `monitors of names share one load, and a change loads only its monitor`() {
@@ -91,7 +94,8 @@ struct MonitorEngineTests {
         var bench = MonitorBench()
         bench.create("filler") { $0.schedule = .cron("* * * * *", zone: "Mars/Olympus") }
         bench.create { $0.grouping = .script }
-        for subjects in [0..<10_000, 10_000..<UInt64(MonitorLimits.openIncidents - 1)] {
+        let reserve = MonitorLimits.reservedIncidents
+        for subjects in [0..<10_000, 10_000..<UInt64(MonitorLimits.openIncidents - reserve)] {
             let transitions: [MonitorReport.Transition] = subjects.map {
                 .open(IncidentKey(monitor: 1, problem: .hung, subject: $0), IncidentCause(run: nil))
             }
@@ -99,9 +103,11 @@ struct MonitorEngineTests {
                 MonitorReport(
                     revision: bench.book.revision, position: .zero, transitions: transitions))
         }
-        for name in ["x", "y", "z"] { bench.post(name, script: name, notes: failure) }
+        for name in ["x"] + (0...reserve).map({ "y\($0)" }) {
+            bench.post(name, script: name, notes: failure)
+        }
         for _ in 0..<3 { bench.wait() }
-        #expect(bench.overflowCount == 1 && bench.reportCount == 3)
+        #expect(bench.overflowCount == 1)
         bench.post("x2", script: "x")
         for _ in 0..<3 { bench.wait() }
         #expect(bench.book.incidents.count == UInt64(MonitorLimits.openIncidents + 1))

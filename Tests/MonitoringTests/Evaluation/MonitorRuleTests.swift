@@ -146,7 +146,6 @@ struct MonitorRuleTests {
 
     @Test func `the wait after an outage is shown before a run is missed`() {
         var bench = MonitorBench()
-        bench.environment = MonitorEnvironment(applications: [], zones: .utc, rules: .v5)
         bench.resumedAt = bench.wall
         bench.takeOver()
         bench.create { $0.schedule = .interval(seconds: 100) }

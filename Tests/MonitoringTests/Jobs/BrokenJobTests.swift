@@ -18,7 +18,6 @@ struct BrokenJobTests {
         -> MonitorBench
     {
         var bench = MonitorBench()
-        bench.environment = MonitorEnvironment(applications: [], zones: .utc, rules: .v6)
         for night in (0..<nights).reversed() {
             bench.post("old \(night)", start: -night * day - 1, lasting: 1)
         }

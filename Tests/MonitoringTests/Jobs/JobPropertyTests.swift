@@ -58,7 +58,6 @@ private struct JobPlay {
     /// `only`: leaves out all that is about other hosts.
     init(_ story: JobStory, only: String?) {
         self.story = story
-        bench.environment = MonitorEnvironment(applications: [], zones: .utc, rules: .v5)
         for run in story.history where run.host == only ?? run.host { post(run, hasStopped: true) }
         bench.create {
             ($0.grouping, $0.checks) = (.script, .hung)

@@ -25,7 +25,6 @@ struct SitePlay {
 
     init(_ history: SiteHistory, status: Int, refusing: @escaping (OwedMail) -> Bool) {
         (delivery.status, delivery.refuses) = (status, refusing)
-        bench.environment = MonitorEnvironment(applications: [], zones: .utc, rules: .v6)
         bench.seconds = 60
         for run in history.earlier { post(run) }
         definition.rule.grouping = history.isPerHost ? .host : .script

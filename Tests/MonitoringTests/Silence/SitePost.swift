@@ -15,7 +15,7 @@ struct SitePost {
     private var now = Instant.zero
     private var version: UInt64 = 0
 
-    init() { (mail.rules, chat.names) = (.v6, ["phone", "hook"]) }
+    init() { chat.names = ["phone", "hook"] }
 
     /// Sends for so many seconds, and returns the messages that were taken.
     mutating func send(_ directory: inout Directory, seconds: Int, at wall: Timestamp) -> [OwedMail]

@@ -18,7 +18,6 @@ struct SteadyJobTests {
 
     private func watching() -> MonitorBench {
         var bench = MonitorBench()
-        bench.environment = MonitorEnvironment(applications: [], zones: .utc, rules: .v6)
         bench.log.file = "ping"
         bench.create { ($0.grouping, $0.schedule, $0.checks) = (.script, .observed, .hung) }
         bench.wait()

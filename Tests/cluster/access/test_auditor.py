@@ -171,8 +171,6 @@ def test_an_upgraded_store_gets_the_level_and_keeps_its_roles(start_cluster):
     def give(**members):
         return store.ask("POST", "/api/v1/users/update", {"id": user, **members})
 
-    for members in ({"access": "planoorder/auditor"}, {"roles": [f"planoorder/{ROLE}"]}):
-        assert b"upgrade finish" in give(**members).body
     store.run("upgrade", "finish")
     until(lambda: give(access="planoorder/auditor").status == 200, 60, "the gateway knows the rules")
     assert store.replay("resource=administration", log_in(store, "audit", "planoorder"))

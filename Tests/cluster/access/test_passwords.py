@@ -61,25 +61,15 @@ class TestHashes:
         for email in (EMAIL, NEW_EMAIL, "nobody@example.com"):
             assert logins.costs(email, 400, "a wrong password") == [LEGACY, CURRENT], email
 
-    def test_under_the_rules_of_the_release_an_old_user_logs_in_and_the_hash_stays(self, logins):
-        logins.costs(EMAIL, 200)
-        assert logins.is_stored(LEGACY)
-        assert not logins.is_stored(CURRENT), "the release could not read this log"
-
     def test_a_wrong_password_replaces_no_hash(self, store, logins):
-        store.restart()
-        store.run("upgrade", "finish")
-        # A restart makes the gateway learn the rules before it serves.
         store.restart()
         logins.costs(EMAIL, 400, "a wrong password")
         assert not logins.is_stored(CURRENT)
 
-    def test_after_the_upgrade_a_login_raises_the_cost_and_ends_no_session(self, store, logins):
-        earlier = logins.token
+    def test_a_login_raises_the_cost_of_an_old_hash(self, logins):
         assert logins.costs(EMAIL, 200) == [LEGACY, CURRENT]
+        assert logins.is_stored(LEGACY)
         assert logins.costs(EMAIL, 200) == [CURRENT]
-        assert earlier
-        assert store.ask("GET", "/v1/permissions", token=earlier).status == 200
 
     def test_the_new_hash_survives_a_restart_and_unknown_users_cost_as_much(self, store, logins):
         store.restart()

@@ -5,12 +5,10 @@ import shutil
 import pytest
 from support.harness import until
 from support.outbound import Certificate
-from support.releases import BY_VERSION
 from support.restoring import restore
 from support.smtp_alerts import owed
 from support.smtp_mock import mock_server
 from support.stored_files import holding
-from support.stores import RecordedStore
 
 PASSWORD = "T0p sécret7Xq"
 PAT = "pat@example.com"
@@ -146,12 +144,6 @@ def test_a_server_that_the_system_trusts_works_beside_sink_ca(start_cluster, scr
     until(exim.arrivals, 60, "the mail arrives")
 
 
-def test_settings_need_a_finished_upgrade(start_cluster, exim):
-    store = start_cluster(RecordedStore, release=BY_VERSION["0.4.0"].recording)
-    words = ("mail", "set", "--smtp-server", f"smtp://127.0.0.1:{exim.port}", "--from", SENDER)
-    assert "upgrade finish" in store.run(*words, code=3).stderr
-    store.run("upgrade", "finish")
-    until(lambda: store.run(*words, code=None).returncode == 0, 60, "the gateway knows the rules")
 
 
 @pytest.mark.long_only

@@ -5,9 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 from support.harness import until
-from support.releases import BY_VERSION
 from support.smtp_alerts import owed
-from support.stores import RecordedStore
 from support.wire import event
 
 PERMISSION = "events/suppress_alerts"
@@ -102,8 +100,3 @@ class TestImportedRuns:
         assert server.call("POST", "/api/v1/audit_events_fmp/counts", filters)["data"]["count"] == 2
 
 
-def test_a_log_of_release_0_2_needs_its_upgrade_first(start_cluster):
-    store = start_cluster(RecordedStore, release=BY_VERSION["0.2.0"].recording)
-    assert b"daybook upgrade finish" in post(store, store.admin_token, []).body
-    store.run("upgrade", "finish")
-    until(lambda: post(store, store.admin_token, []).status == 200, 60, "the log has the newer rules")

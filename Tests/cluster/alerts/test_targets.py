@@ -389,14 +389,10 @@ def test_a_restored_server_makes_its_key_outside_or_starts_without(start_cluster
     assert not (server.data() / KEY).exists()
 
 
-def test_a_store_of_the_last_release_gets_its_key_and_targets_after_the_upgrade(start_cluster, receivers):
+def test_an_old_store_gets_its_key_and_keeps_its_file_targets(start_cluster, receivers):
     store = start_cluster(RecordedStore, release=BY_VERSION["0.3.0"].recording, flags=receivers.flags[:2])
     hook, text = receivers.hook("filed")
     (store.sink_secrets / "filed").write_text(text)
-    refused = store.run("target", "create", "phone", "--kind", "json", input=text, code=3)
-    assert "upgrade finish" in refused.stderr
-    store.run("upgrade", "finish")
-    until(lambda: store.call("GET", "/v1/targets")["can_change"], 60, "the gateway knows the rules")
     stored = receivers.store(store, "phone")
     set_rule(store, "json:filed, json:phone")
     store.restart()

@@ -92,12 +92,6 @@ def closed_node_port(host):
         finished([*nft, "delete table ip wall"])
 
 
-@pytest.mark.long_only
-def test_invite_asks_to_finish_an_upgrade(hosts):
-    refused(hosts[DB1], INVITE, 1, "daybook upgrade finish")
-    hosts[DB1].until_done(f"daybook upgrade finish {ADMINISTRATOR}")
-
-
 def test_a_refused_invite_changes_nothing(hosts):
     host = hosts[DB1]
     before = host.path(SETTINGS).read_text()

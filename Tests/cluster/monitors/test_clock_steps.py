@@ -357,7 +357,7 @@ def test_a_token_from_a_standstill_stays_expired_through_a_second_step(start_clu
 
 
 @pytest.mark.long_only
-def test_a_released_store_that_is_a_year_ahead_says_so_until_the_upgrade_is_finished(start_cluster, receiver):
+def test_a_released_store_that_is_a_year_ahead_works_once_it_is_raised(start_cluster, receiver):
     old = program(BY_VERSION["0.6.0"])
     cluster = start_cluster(serve=True, fake_clock=True, flags=FLAGS, binaries={1: old, "cli": old})
     site = Site(cluster, receiver)
@@ -372,14 +372,5 @@ def test_a_released_store_that_is_a_year_ahead_says_so_until_the_upgrade_is_fini
         cluster.run("target", "create", "pulse", "--kind", "json", input=pulse.url())
         cluster.binaries.clear()
         cluster.restart(1, "--heartbeat", "pulse", "--heartbeat-every-s", "1")
-        until(
-            lambda: "the log's time is ahead of the clocks" in cluster.log(), TIMEOUT, "the heartbeat stops"
-        )
-        assert "monitors and alert rules may stay silent" in " ".join(
-            cluster.run("doctor", code=1).stdout.split()
-        )
-        count = len(pulse.requests)
-        cluster.run("upgrade", "finish")
-        until(lambda: len(pulse.requests) > count, TIMEOUT, "the heartbeat resumes")
-        assert "may stay silent" not in " ".join(cluster.run("doctor", code=1).stdout.split())
+        until(lambda: pulse.requests, TIMEOUT, "the heartbeat is sent")
         check_all(site, sessions)

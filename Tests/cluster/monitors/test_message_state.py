@@ -111,7 +111,6 @@ def test_an_upgrade_from_0_4_0_loses_no_message_and_repeats_none(start_cluster, 
     server.binaries.clear()
     server.restart()
     change(server, "jobs", "D", is_failed=False)
-    server.run("upgrade", "finish")
     until(lambda: owed(server) == 7, 60, "Slack's messages about D are one")
     server.seal()
     server.restart()

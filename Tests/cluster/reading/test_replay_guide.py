@@ -12,7 +12,7 @@ import sys
 import time
 
 import pytest
-from support import receivers, releases
+from support import receivers
 from support.cluster import TIMEOUT
 from support.expiry import expire, expiring, record
 from support.guides import guide, replaced
@@ -312,18 +312,6 @@ class TestCopies:
         assert_becomes(lambda: table_of(copies.delivered()), copies.search(), "the webhook")
 
 
-@pytest.mark.long_only
-def test_an_older_gateway_and_an_unfinished_upgrade_refuse_removals(start_cluster):
-    older = releases.program(next(release for release in releases.RELEASES if release.rules == 5))
-    server = start_cluster(serve=True, binaries={1: older})
-    sink = {"name": "copy", "kind": "json", "removals": True}
-    assert "older release" in server.run("replay", "--removals", code=1).stderr
-    assert "upgrade finish" in server.run("sink", "create", "copy", "--kind", "json", "--removals", code=1).stderr
-    server.binaries.clear()
-    server.restart()
-    assert "upgrade finish" in server.run("replay", "--removals", code=3).stderr
-    for target, body in ((SUBSCRIPTIONS, COPY), ("/v1/sinks", sink)):
-        assert server.ask("POST", target, body).json["reason"] == "upgrade-unfinished"
 
 
 def test_a_session_does_not_delete_its_own_subscription_in_place_of_a_namesake(start_cluster):

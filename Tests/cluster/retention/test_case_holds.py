@@ -174,10 +174,8 @@ def test_a_hold_is_in_force_after_a_restore(cluster):
 
 
 @pytest.mark.usefixtures("aged_store")
-def test_an_old_store_gets_case_holds_with_its_upgrade(cluster):
+def test_an_old_store_gets_case_holds(cluster):
     cluster.start_all()
-    assert "daybook upgrade finish" in add(cluster, code=1).stderr
-    cluster.run("upgrade", "finish")
     add(cluster)
     ids = event_ids(cluster)
     assert (count(cluster), compact(cluster, "expire:1")) == (len(ids), ids)

@@ -123,16 +123,6 @@ def test_a_preview_holds_for_every_policy_shape_and_store(start_cluster, shape, 
     compare(server, store, policy, old if ":" in policy else 0)
 
 
-@pytest.mark.long_only
-def test_a_released_store_is_told_that_it_would_grow_and_what_helps(start_cluster):
-    server, _ = filled(start_cluster, "start-and-stop", "released")
-    settled_bytes(server, "0")
-    text = server.run("compact", "--dry-run").stdout
-    for words in ("2400 revisions would go (all events remain)", "would grow", "expire:DAYS", "upgrade finish"):
-        assert words in text
-    assert compare(server, "released", "latest", 0) > 0
-
-
 def test_a_store_without_an_archive_is_told_why_nothing_is_freed(server):
     record(server, *map(str, range(20)))
     text = server.run("compact", "--dry-run").stdout

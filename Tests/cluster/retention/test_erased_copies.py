@@ -321,15 +321,10 @@ class TestBuffersOfSinks:
         check_not_sent(cluster, hook, "queued", released.set)
 
 
-def test_an_old_log_keeps_the_term_until_its_upgrade(old_store):
-    """A log of release 0.2.0 says that the term stays, and erases it after its upgrade."""
+def test_an_old_log_loses_the_term(old_store):
     words = ("erase", "--search", TERM, "--at-most", "1", "--reason", "request 12", "--wait")
     old_store.run("export", "--search", TERM, "--format", "ndjson")
-    said = old_store.run(*words).stdout
-    assert "record of events/export" in said and "upgrade finish" in said, said
-    assert "no file" not in said and "cannot be erased" not in said, said
     old_store.call("POST", "/v1/subscriptions", {"name": "other", "search.term": "kept"})
-    old_store.run("upgrade", "finish")
     said = old_store.run(*words).stdout
     assert "erased 1 administrative record" in said and "no file" in said, said
     assert not holds_text(old_store.files(), TERM)

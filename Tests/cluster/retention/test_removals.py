@@ -120,10 +120,8 @@ def test_stubs_of_an_old_release_are_recorded_once_also_if_the_leader_dies(start
     cluster = start_cluster(binary=program, **OPTIONS)
     fill(cluster, "old", MANY)
     insist(cluster, "compact", "--wait")
-    upgrade(cluster)
     insist(cluster, "erase", "old-1", "--reason", "request", "--wait")
-    assert removal_records(all_rows(cluster)) == []
-    insist(cluster, "upgrade", "finish")
+    upgrade(cluster)
     replace_leader(cluster)
     await_causes(cluster, ["before-upgrade"] * MANY)
     record(cluster, "old-0", "revised again")

@@ -223,17 +223,9 @@ def test_a_restored_setting_is_suspended_until_it_is_confirmed(cluster):
 
 
 @pytest.mark.usefixtures("aged_store")
-def test_expiry_is_refused_under_older_rules(cluster):
-    """Under older rules expiry and the setting are refused, and a schedule of expiries waits."""
+def test_a_schedule_expires_the_events_of_an_old_store(cluster):
     cluster.start_all("--compact-every", "24h", "--compact-policy", "expire:1")
-    for command in ("compact", "compact --dry-run", "retention set", "retention set --confirm"):
-        error = cluster.run(*command.split(), "--policy", "expire:30", code=1).stderr
-        assert "daybook upgrade finish" in error, error
-    assert "waits for the end of the upgrade" in cluster.run("status").stdout
-    count = len(event_ids(cluster))
-    cluster.run("upgrade", "finish")
     assert await_run(cluster)["compaction"]["run"]["policy"] == "expire"
-    assert len(event_ids(cluster)) < count
 
 
 def test_the_runs_of_an_idle_store_expire_their_own_entries(cluster):

@@ -219,17 +219,3 @@ class TestStoringAndErasing:
         cluster.offline("verify", receipt, "--key", key)
 
 
-def test_an_old_log_takes_a_stored_query_after_its_upgrade(old_store):
-    """A log of release 0.2.0 takes a stored query after its upgrade, and keeps it."""
-    body = {"name": "long", "q": " OR ".join(["x" * 1000] * 4).ljust(4096)}
-
-    def create():
-        return old_store.ask("POST", "/v1/subscriptions", body).status
-
-    assert create() == 400
-    old_store.run("upgrade", "finish")
-    until(lambda: create() == 200, 60, "the upgraded log takes the query")
-    old_store.stop()
-    old_store.start_all()
-    rows = old_store.call("GET", "/v1/subscriptions")["subscriptions"]
-    assert [row["q"] for row in rows if row["name"] == "long"] == [body["q"]]

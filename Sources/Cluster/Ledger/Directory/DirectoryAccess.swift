@@ -97,30 +97,4 @@ extension Directory {
     package func keepsOut(_ user: UserRow) -> Bool {
         knowsOwners && user.records.isEmpty && !user.standing.contains(.mayRegister)
     }
-
-    /// The log goes on in a cluster with these rules.
-    mutating func raise() {
-        knowOwners()
-        version += 1
-    }
-
-    /// The rules of the log were raised. Tokens and roles keep what they reach, whoever held everything
-    /// administers the cluster, and who was given roles but no record was kept out on purpose.
-    mutating func knowOwners() {
-        guard !knowsOwners else { return }
-        let unlimited: [RoleRow] = roles.filter { $0.permissions.contains("*") }
-        let holders: Set<UserID> = Set(
-            Self.groups(holding: unlimited).flatMap { userTable.ids(in: $0) })
-        for user in users {
-            var standing: UserRow.Standing = []
-            if !user.records.isEmpty, holders.contains(user.id) {
-                standing.insert(.administersCluster)
-            }
-            if user.records.isEmpty, user.roles.isEmpty { standing.insert(.mayRegister) }
-            userTable.update(user.id) { $0.standing = standing }
-        }
-        roles = roles.map(\.revising)
-        knowsOwners = true
-        rebuildSessionExpiries()
-    }
 }

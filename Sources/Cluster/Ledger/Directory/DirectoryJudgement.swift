@@ -86,7 +86,7 @@ extension Directory {
         case .expired: throw .expired
         case .unknown: throw .credential
         }
-        let place = knowsOwners ? change.application ?? application : application
+        let place = change.application ?? application
         guard let authority = authority(of: author, application: place) else { throw .credential }
         // Gateways hold it against the present password.
         if change.isPasswordAlone(of: authority.user) {
@@ -117,8 +117,8 @@ extension Directory {
             guard let row = token(id), row.kind == .administrator else { break }
             try grant(row, authority)
             try judgeLast(without: id)
-        case .look: guard knowsOwners else { throw .permission }
-        case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .setRetention,
+        case .look, .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch,
+            .setRetention,
             .addCaseHold, .removeCaseHold, .stopCompaction:
             break
         }
@@ -179,12 +179,10 @@ extension Directory {
         case .createApplication(let slug, _, let roles, _):
             guard application(slug) == nil else { throw .exists }
             guard applications.count < DirectoryLimits.applications else { throw .full }
-            guard knowsOwners else { break }
             try judge(first: roles ?? Self.rolesWithReach(of: slug), of: slug, author)
         case .renameApplication(let slug, _):
             guard application(slug) != nil else { throw .unknownApplication }
         case .updateApplication(let change):
-            guard knowsOwners else { throw .permission }
             guard application(change.slug) != nil else { throw .unknownApplication }
         case .deleteApplication(let slug):
             guard application(slug) != nil else { throw .unknownApplication }
@@ -227,7 +225,7 @@ extension Directory {
         case .target(let change): try validate(change)
         case .notify, .backup, .invitation(.create):
             guard author.administersCluster else { throw .permission }
-        case .recordReads: guard knowsOwners else { throw .permission }
+        case .recordReads: break
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
         case .resetSubscription(let id, let position):
@@ -250,8 +248,8 @@ extension Directory {
         }
         try judge(roles: change.roles ?? [])
         if let identity = change.identity { try validate(linking: row, to: identity, author) }
-        if knowsOwners, change.isOfRoles { return try grantChange(of: row, to: change, author) }
-        if knowsOwners, !author.permitsForCluster("users", "update") { throw .permission }
+        if change.isOfRoles { return try grantChange(of: row, to: change, author) }
+        if !author.permitsForCluster("users", "update") { throw .permission }
         // An author who can change a user's password can log in as that user.
         try grantRoles(of: row, author)
         row.records = change.records ?? row.records

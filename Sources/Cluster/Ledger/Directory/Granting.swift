@@ -97,7 +97,6 @@ extension Directory {
     ) throws(DirectoryObjection) {
         guard let user = user(change.id), user.id == author.user else { throw .permission }
         guard !user.records.contains(.client) else { throw .registered }
-        guard knowsOwners else { return }
         guard user.standing.contains(.mayRegister), user.records.isEmpty else { throw .keptOut }
         var allowed = UserChange(id: change.id)
         allowed.firstName = change.firstName
@@ -110,7 +109,7 @@ extension Directory {
 
     /// One's own sessions end without a permission.
     func isOwn(_ change: DirectoryCommand.Change, of author: Authority) -> Bool {
-        guard knowsOwners, let user = author.user, case .directory(.deleteSession(let id)) = change
+        guard let user = author.user, case .directory(.deleteSession(let id)) = change
         else { return false }
         return session(id)?.user == user
     }
@@ -135,7 +134,7 @@ extension Directory {
     package func isLastWayIn(tokens: [TokenID], user: UserID? = nil) -> Bool {
         let lasting = Set(tokenTable.ids(in: .administersCluster))
         let users: [UserID] = firstAdministrators(2)
-        return knowsOwners && !(lasting.isEmpty && users.isEmpty) && lasting.isSubset(of: tokens)
+        return !(lasting.isEmpty && users.isEmpty) && lasting.isSubset(of: tokens)
             && users.allSatisfy { $0 == user }
     }
 

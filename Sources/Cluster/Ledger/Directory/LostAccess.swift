@@ -11,7 +11,7 @@ extension Directory {
         -> Directory?
     {
         var copy = self
-        guard copy.apply(change, at: time, endingLostAccess: rules >= .v6) else { return nil }
+        guard copy.apply(change, at: time, endingLostAccess: true) else { return nil }
         guard rules.endsTokensWithMakers else { return copy }
         for id in copy.tokens(endedBy: change, since: self) {
             _ = copy.apply(.revokeToken(id), at: time)
@@ -42,8 +42,10 @@ extension Directory {
     package func leavesLostAccess(_ change: DirectoryCommand.Change, at time: Timestamp) -> Bool {
         if case .directory(.setProvider) = change { return provider != nil }
         guard !sessions(affectedBy: change).isEmpty else { return false }
-        return after(change, rules: .v5, at: time)?.sessions.count
-            != after(change, rules: .v6, at: time)?.sessions.count
+        var (keeping, ending) = (self, self)
+        return keeping.apply(change, at: time, endingLostAccess: false)
+            && ending.apply(change, at: time, endingLostAccess: true)
+            && keeping.sessions.count != ending.sessions.count
     }
 
     /// Whether the user can log in with a password.

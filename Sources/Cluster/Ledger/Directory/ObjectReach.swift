@@ -92,7 +92,6 @@ package struct ObjectReach: Sendable {
     /// which its user has the permission.
     private func covers(owner: String?) -> Bool {
         guard let authority else { return false }
-        guard directory.knowsOwners else { return true }
         return needed.allSatisfy { permission in
             if authority.reach(permission.resource, permission.action) == .all { return true }
             guard let owner, !owner.isEmpty else { return false }

@@ -36,7 +36,7 @@ extension Directory {
     func judge(provider new: IdentityProvider?, replacing: UInt64?, _ author: Authority)
         throws(DirectoryObjection)
     {
-        guard knowsOwners, author.administersCluster else { throw .permission }
+        guard author.administersCluster else { throw .permission }
         guard replacing ?? providerVersion == providerVersion else { throw .providerChanged }
         guard let new else { return }
         guard new.isWithinLimits else { throw .malformed }

@@ -24,7 +24,7 @@ extension Directory {
     /// with a mapped role. `proven`: the stored password of the user with this address, which links them.
     package func signIn(
         _ person: ProviderPerson, values: [String], session: SessionRow,
-        proven: PasswordHash? = nil, rules: LogRules, at now: Timestamp
+        proven: PasswordHash? = nil, at now: Timestamp
     ) throws(DirectoryObjection) -> SignIn {
         let roles = provider?.roles(for: values) ?? []
         let linked = user(identity: person.identity)
@@ -36,18 +36,14 @@ extension Directory {
         var signIn = SignIn(
             person, roles: roles, session: row, providerVersion: providerVersion,
             provenSalt: linked == nil && user(row.user) != nil ? proven?.salt ?? [] : [])
-        if rules >= .v6 {
-            signIn.values = provider?.mappedValues(among: values)
-        } else {
-            signIn.person.verification = .unstated
-        }
+        signIn.values = provider?.mappedValues(among: values)
         signIn.denial = try denial(of: signIn, at: now)
         return signIn
     }
 
     /// Decides as gateway and leader do at a sign-in that names no application, and changes nothing.
     package func previewSignIn(
-        _ person: ProviderPerson, values: [String], rules: LogRules, at now: Timestamp
+        _ person: ProviderPerson, values: [String], at now: Timestamp
     ) -> SignInOutcome {
         // Real ids are random, so these are free.
         let session = SessionRow(
@@ -56,7 +52,7 @@ extension Directory {
         func outcome(proven: PasswordHash?) -> SignInOutcome {
             do throws(DirectoryObjection) {
                 let planned = try signIn(
-                    person, values: values, session: session, proven: proven, rules: rules, at: now)
+                    person, values: values, session: session, proven: proven, at: now)
                 try judge(planned, at: now)
                 guard let denial = planned.denial else {
                     return .admitted(user(planned.session.user))

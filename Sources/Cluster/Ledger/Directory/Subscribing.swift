@@ -13,7 +13,7 @@ extension Directory {
 
     func judge(_ row: SubscriptionRow, _ author: Authority) throws(DirectoryObjection) {
         if row.sink != nil { return try judge(sink: row) }
-        guard knowsOwners, row.application == author.application else { throw .permission }
+        guard row.application == author.application else { throw .permission }
         guard subscription(row.id) == nil else { throw .exists }
         guard hasRoom(for: row) else { throw .full }
     }
@@ -53,25 +53,6 @@ extension Directory {
         subscriptionTable.insert(row)
         if row.sink != nil { sinkIDs = (sinkIDs + [row.id]).sorted() }
         return true
-    }
-
-    /// Whether a use changes anything at `time`: if not, it need not go into the log.
-    package func isNews(_ use: SubscriptionUse, at time: Timestamp) -> Bool {
-        guard let row = subscription(use.subscription) else { return false }
-        guard row.reader == use.reader else { return row.readUntil <= time }
-        let isHalfOver =
-            row.readUntil < time.advanced(byMicroseconds: SubscriptionRow.lease / 2)
-        return use.position > row.position || isHalfOver
-    }
-
-    /// Renews the reader's lease and advances the position, unless another reader holds the lease.
-    mutating func note(_ use: SubscriptionUse, at time: Timestamp) {
-        subscriptionTable.update(use.subscription) { row in
-            guard row.reader == use.reader || row.readUntil <= time else { return }
-            row.reader = use.reader
-            row.readUntil = time.advanced(byMicroseconds: SubscriptionRow.lease)
-            row.position = max(row.position, use.position)
-        }
     }
 }
 

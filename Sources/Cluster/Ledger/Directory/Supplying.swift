@@ -10,9 +10,7 @@ extension Directory {
     }
 
     func judge(sink row: SubscriptionRow) throws(DirectoryObjection) {
-        guard knowsOwners, row.sink != nil, row.application == Sink.application else {
-            throw .permission
-        }
+        guard row.sink != nil, row.application == Sink.application else { throw .permission }
         guard subscription(row.id) == nil else { throw .exists }
         guard sinkIDs.count < DirectoryLimits.sinks, hasRoom(for: row) else { throw .full }
     }
@@ -36,10 +34,10 @@ extension Directory {
         }
     }
 
-    /// The report as a log with these rules takes it; nil if it takes none. A gateway that has not
-    /// heard of rules 4 yet must not skip an event without listing it.
-    package func report(_ report: SinkReport, under rules: LogRules) -> SinkReport? {
-        guard rules >= .v4 else { return report.createdAt == nil ? report : nil }
+    /// The report as the leader proposes it; nil if it is ignored. A gateway of 0.7.0 that has not heard
+    /// that old rules were raised must neither end a lease this way, nor skip an event without listing it.
+    package func admitted(_ report: SinkReport) -> SinkReport? {
+        if case .released = report.news { return nil }
         guard case .refused(let sequence, let reason) = report.news else { return report }
         guard let row = subscription(report.sink) else { return nil }
         let range = SkippedRange(

@@ -53,15 +53,15 @@ extension Ledger {
 
     /// The report that the leader has to propose to bring alerts up to date, if any.
     package var neededAlertUpgrade: MailReport? {
-        if rules.version >= .v6, !directory.mail.keepsNotices, directory.monitors.revision > 0 {
+        if !directory.mail.keepsNotices, directory.monitors.revision > 0 {
             return .keepNotices
         }
-        if rules.version >= .v5, !directory.mail.reservesWatches,
+        if !directory.mail.reservesWatches,
             watchCount >= SharedRoom.reserve(of: MailLimits.watchedRuns)
         {
             return .reserveWatches
         }
-        guard rules.version >= .v4, hasAlerts, !directory.mail.countsRuns else { return nil }
+        guard hasAlerts, !directory.mail.countsRuns else { return nil }
         if directory.mail.rules.alerts.contains(where: { $0.delay != nil }) { return .countRuns }
         return directory.mail.hasUpgradedAlerts ? nil : .upgradeAlerts
     }

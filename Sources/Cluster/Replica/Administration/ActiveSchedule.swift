@@ -23,12 +23,9 @@ extension ReplicatedLog {
                     ? .restore : ledger.needsUpgrade(for: state.setting.order) ? .upgrade : nil)
         }
         guard let flags = settings.compactionSchedule else { return nil }
-        let isTooNew: Bool =
-            flags.order.policy == .expire && ledger.rules.version < .v4
-            || ledger.needsUpgrade(for: flags.order)
         return ActiveSchedule(
             order: flags.order, periodMicroseconds: flags.periodMicroseconds,
-            suspension: isTooNew ? .upgrade : nil)
+            suspension: ledger.needsUpgrade(for: flags.order) ? .upgrade : nil)
     }
 
     /// The schedule of this node's flags, if the cluster's setting overrides it.

@@ -11,7 +11,6 @@ extension ReplicatedLog {
     /// Why the hold is not proposed. The same name with another scope would be reported as held,
     /// and hold nothing new.
     func refusal(ofAdding hold: CaseHold, by author: ObjectReach) -> CommandReply.Outcome? {
-        guard ledger.rules.version >= hold.scope.rules else { return .refused }
         guard author.covers(.hold(application: hold.scope.owner)) else {
             return .objected(.beyondAuthor)
         }

@@ -121,8 +121,7 @@ extension ReplicatedLog {
         }
         guard request.isWithinLimits else { return .refused }
         if request.command.isOfRefusals {
-            return ledger.rules.version >= .v5 && RefusalAction.isOf(request.record)
-                ? nil : .refused
+            return RefusalAction.isOf(request.record) ? nil : .refused
         }
         do throws(DirectoryObjection) {
             try ledger.directory.judge(
@@ -135,26 +134,19 @@ extension ReplicatedLog {
             return .objected(.outdatedBasis)
         }
         switch request.command.change {
-        case .createToken(let row):
-            if row.kind == .ping, ledger.rules.version < .v5 { return .refused }
-            return row.expiresAt != nil && ledger.rules.version < .v4 ? .refused : nil
-        case .look: return nil
+        case .createToken, .look, .eraseBatch: return nil
         case .revokeToken(let id):
             return ledger.directory.token(id) == nil ? .unknownToken : nil
         case .directory(let change): return refusal(of: change)
         case .eraseRecords(let order):
             return RecordErasureEntry.isAllowed(order, request, ledger) ? nil : .refused
         case .compact(let order):
-            if order.policy == .expire, ledger.rules.version < .v4 { return .refused }
-            if order.policy == .dropDamaged, ledger.rules.version < .v5 { return .refused }
             if ledger.needsUpgrade(for: order) { return .refused }
             guard ledger.knowsApplications(of: order) else { return .objected(.unknownApplication) }
             return ledger.retention.run == nil ? nil : .running
         case .stopCompaction:
-            guard ledger.rules.version.recordsRunEnds else { return .refused }
             return ledger.retention.run == nil ? .unknownID : nil
         case .setRetention(let setting):
-            guard ledger.rules.version >= .v4 else { return .refused }
             guard let order = setting?.order else { return nil }
             if ledger.needsUpgrade(for: order) { return .refused }
             return ledger.knowsApplications(of: order) ? nil : .objected(.unknownApplication)
@@ -167,9 +159,6 @@ extension ReplicatedLog {
             return refusal(ofReleasingCase: name, by: holdReach(of: request))
         case .erase(let id, _):
             return refusal(ofErasing: id, request, checksOwner: true, &coverage, &turn)
-        case .eraseBatch(let batch) where batch.checkedEnd != nil:
-            return ledger.rules.version.erasesByMark ? nil : .refused
-        case .eraseBatch: return ledger.rules.version >= .v4 ? nil : .refused
         }
     }
 
@@ -180,42 +169,22 @@ extension ReplicatedLog {
             .mail(.eraseHosts), .knowOwners, .unsetDateOrders, .useSubscriptions, .leases,
             .setClock, .setClockErrors:
             return .refused
-        case .mail(.rules(let source)):
-            return (try? MailRules(source))?.newerKind(than: ledger.rules.version) == nil
-                ? nil : .objected(.malformed)
-        case _ where change.needsSixthRules && ledger.rules.version < .v6: return .refused
-        case .createSubscription(let row) where row.sink?.kind.hasSecretURL ?? false:
-            return ledger.rules.version < row.sink?.kind.firstRules ?? .v4 ? .refused : nil
         case .createApplication(_, _, let roles?, _) where roles.contains(where: \.isAssignedOnly):
             return ledger.rules.version.limitsClients ? nil : .refused
         case .deleteApplication(let slug) where ledger.hasRetentionPeriod(application: slug):
             return .objected(.inUse)
-        case .monitor where ledger.rules.version < .v4: return .refused
         case .monitor(.create(let monitor)), .monitor(.update(let monitor)):
-            guard !monitor.rule.isWholeChosen || ledger.rules.version.storesChosenGrouping else {
-                return .refused
-            }
-            let targets = monitor.delivery.targets
-            return ChatTarget.newerKind(among: targets, than: ledger.rules.version) == nil
-                ? nil : .refused
+            let isAllowed = !monitor.rule.isWholeChosen || ledger.rules.version.storesChosenGrouping
+            return isAllowed ? nil : .refused
         case .monitor(.dismiss(let dismissal)) where dismissal.through >= ledger.nextSequence:
             return .refused
-        case .monitor(.dismiss(let dismissal)) where dismissal.application != nil:
-            return ledger.rules.version < (dismissal.isPastOnly ? .v6 : .v5) ? .refused : nil
-        case .monitor(.addQuietTime), .monitor(.removeQuietTime), .monitor(.unmute):
-            return ledger.rules.version < .v5 ? .refused : nil
-        case _ where change.needsFifthRules && ledger.rules.version < .v5: return .refused
         case .invitation(let change):
             let isLearner = memberRows.contains { $0.id == change.node && $0.role == .learner }
             return isLearner ? nil : .objected(.unknownInvitation)
-        case .changeSink where ledger.rules.version < .v4: return .refused
         case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
         case .resetSubscription(_, let position):
-            let isAllowed =
-                ledger.rules.version.resetsSubscriptions && position <= ledger.nextSequence
-            return isAllowed ? nil : .refused
+            return position <= ledger.nextSequence ? nil : .refused
         case .createSubscription(let row) where row.resetAt != nil: return .refused
-        case .createSession(_, .some) where ledger.rules.version < .v4: return .refused
         default: return nil
         }
     }
@@ -267,7 +236,8 @@ extension ReplicatedLog {
         let ended = ledger.directory.tokens(
             endingWith: command.change, rules: ledger.rules.version, at: turn.wall)
         command.endsTokens = !ended.isEmpty
-        command.endsLostAccess = command.endsTokens || endsLostAccess(command.change, at: turn.wall)
+        command.endsLostAccess =
+            command.endsTokens || ledger.directory.leavesLostAccess(command.change, at: turn.wall)
         let changed = directory(after: command.change, at: turn.wall)
         var kind = EntryKind.directory
         var body = request.record
@@ -277,7 +247,7 @@ extension ReplicatedLog {
             .stopCompaction:
             command.append(to: &payload)
         case .compact(var order):
-            order.restartsOnRelease = order.policy == .newerThan && ledger.rules.version >= .v6
+            order.restartsOnRelease = order.policy == .newerThan
             DirectoryCommand(
                 request: command.request, author: command.author, change: .compact(order)
             ).append(to: &payload)
@@ -326,10 +296,6 @@ extension ReplicatedLog {
         let index = propose(kind, records: 1, body: body + payload, &turn)
         openCommand = (index, command.change, changed)
         return index
-    }
-
-    private func endsLostAccess(_ change: DirectoryCommand.Change, at time: Timestamp) -> Bool {
-        ledger.rules.version >= .v6 && ledger.directory.leavesLostAccess(change, at: time)
     }
 
     /// Proposes the erasure of a unique_id that has no event here, and is known only by its mark.

@@ -112,7 +112,7 @@ struct CompactionLead {
         let voters = needsAll ? log.memberRows.map(\.id) : log.consensus.configuration.voters
         let quorum = needsAll ? voters.count : log.consensus.configuration.quorum
         let current = voters.compactMap { reports[$0] }.filter {
-            $0.compaction == open.index && $0.stage.counts(under: log.ledger.rules.version)
+            $0.compaction == open.index && $0.stage.counts
         }
         if open.isDone {
             return current.count { $0.stage == .swapped } >= quorum ? .collect : .wait
@@ -213,8 +213,7 @@ struct CompactionLead {
         if run.needsSeal, log.ledger.retention.lastSeal < run.index {
             return sealOnce(behind: run.index, &log, &turn)
         }
-        let sparesErasures = log.ledger.rules.version.takesStepsBetweenRounds
-        guard log.hasCompacted, !sparesErasures || !log.mayVoidStep(sparingErasures: true),
+        guard log.hasCompacted, !log.mayVoidStep(sparingErasures: true),
             let step = Records.Compaction(next: run, log, now: turn.now)
         else { return }
         erasures.runTookStep()

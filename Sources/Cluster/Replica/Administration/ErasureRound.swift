@@ -91,8 +91,6 @@ struct ErasureRound {
 
     /// The newest erasure when the round began.
     let target: LogIndex
-    /// The retention version when the round began.
-    private let version: UInt32
     private var bound: LogIndex?
     private var userSearch: DeletedUserSearch?
     /// The offsets of the inputs that no step has done yet. No segments merge during a round.
@@ -100,15 +98,7 @@ struct ErasureRound {
     /// The COMPACT entry of the previous step, and its number of inputs.
     private var previous: (compaction: LogIndex, inputCount: Int)?
 
-    init(through target: LogIndex, _ retention: Retention) {
-        self.target = target
-        version = retention.version
-    }
-
-    /// Before rules 4 a compaction has to take all erasures, so a change ends the round.
-    func isOvertaken(_ ledger: Ledger) -> Bool {
-        ledger.rules.version < .v4 && ledger.retention.version != version
-    }
+    init(through target: LogIndex) { self.target = target }
 
     /// The maintainer has looked at a segment.
     mutating func looked(at offset: Int, _ version: UInt32, describesOthers: Bool) {
@@ -143,7 +133,7 @@ struct ErasureRound {
             remaining?.removeFirst(step.inputCount)
         }
         let offsets = remaining ?? []
-        let limit = log.ledger.rules.version >= .v5 ? log.stepLimit(now: turn.now) : offsets.count
+        let limit = log.stepLimit(now: turn.now)
         return .compact(
             offsets.prefix(limit).map { archive.segments[$0] }, bound: bound,
             isPartial: offsets.count > limit)

@@ -61,9 +61,8 @@ struct ErasureScheduler {
     mutating func nextWork(newest: LogIndex, _ log: ReplicatedLog, _ turn: inout Turn) -> Work {
         if yieldsToRun(log, now: turn.now) { return .advanceRun }
         guard turn.now >= retryAt else { return .wait }
-        if round?.isOvertaken(log.ledger) == true { round = nil }
         if round == nil, !expectsMore(log, now: turn.now) {
-            round = ErasureRound(through: newest, log.ledger.retention)
+            round = ErasureRound(through: newest)
         }
         guard let target = round?.target, let step = round?.nextStep(log, &turn) else {
             return .wait
@@ -117,7 +116,7 @@ struct ErasureScheduler {
     }
 
     private mutating func yieldsToRun(_ log: ReplicatedLog, now: Instant) -> Bool {
-        guard round == nil, log.ledger.rules.version.takesStepsBetweenRounds else { return false }
+        guard round == nil else { return false }
         let floor = log.settings.budget.floor(total: log.disks.own.total)
         if now < retryAt,
             log.commonFreeBytes(now: now) > failure.free + floor / 4

@@ -56,9 +56,6 @@ extension Administration {
         for reader: ObjectReach,
         _ stage: inout Request.Stage, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
-        if order.policy == .expire, log.ledger.rules.version < .v4 {
-            return .refused(.olderRelease, detail: "Expiry needs `daybook upgrade finish` first.")
-        }
         guard estimate == nil else { return nil }
         var basis = estimateBasis
         if place == 0 || basis?.order != order || turn.now >= basis?.expiresAt ?? .zero {
@@ -159,11 +156,10 @@ extension Administration {
 extension ReplicatedLog {
     fileprivate func settledStorage(segmentCount: Int) -> SettledStorage {
         var storage = SettledStorage()
-        if let uncompressed = settings.uncompressedSegments, ledger.rules.version >= .v4 {
+        if let uncompressed = settings.uncompressedSegments {
             storage.compressedCount = max(segmentCount - uncompressed, 0)
         }
         storage.columns = ColumnSchedule.recipe(forSegmentBytes: settings.segmentBytes, self)
-        storage.indexFormat = ledger.rules.version >= .v6 ? .short : .wide
         return storage
     }
 

@@ -133,7 +133,7 @@ extension ReplicatedLog {
         ofHost node: NodeID, by command: ClusterCommand, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         let ids: [TokenID] = ledger.tokens(ofHost: node).filter { $0.revokedAt == nil }.map(\.id)
-        guard let last = ids.last, ledger.directory.knowsOwners else { return nil }
+        guard let last = ids.last else { return nil }
         guard !ledger.directory.isLastWayIn(tokens: ids) else {
             return .refused(
                 .notAllowed,

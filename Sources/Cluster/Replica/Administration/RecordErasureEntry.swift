@@ -13,8 +13,7 @@ struct RecordErasureEntry {
     static func isAllowed(
         _ order: RecordErasure, _ request: CommandRequest, _ ledger: Ledger
     ) -> Bool {
-        ledger.rules.version >= .v4
-            && order.targets.allSatisfy { $0.sequence < ledger.nextSequence }
+        order.targets.allSatisfy { $0.sequence < ledger.nextSequence }
             && ledger.directory.reaches(
                 request.command.author, "erase", as: request.application, eventOf: nil)
     }

@@ -16,7 +16,6 @@ struct RemovalNotices {
         _ readers: RemovedRanges?, of step: OpenCompaction, _ ledger: Ledger,
         to records: inout [RemovalRecord]
     ) {
-        guard ledger.rules.version >= .v6 else { return }
         guard step.isByAge, let readers,
             let policy = CompactionPolicy(rawValue: step.compaction.policy)
         else {

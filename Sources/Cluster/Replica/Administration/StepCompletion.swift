@@ -13,9 +13,8 @@ import Records
 struct StepCompletion {
     private let open: OpenCompaction
     private let outputs: [Digest]
-    /// The sequence ranges that the step removed; nil if the log's feature version predates removal
-    /// records.
-    private let removals: [RemovalRange]?
+    /// The sequence ranges that the step removed.
+    private let removals: [RemovalRange]
     /// The removed ranges, grouped by which readers may see them. They are determined by the step's
     /// input and output files, so any node of the agreeing majority can supply them.
     private let readers: RemovedRanges?
@@ -26,7 +25,7 @@ struct StepCompletion {
     /// ranges.
     init?(_ open: OpenCompaction, agreedAmong reports: [CompactionReport], quorum: Int) {
         let stages = reports.map(\.stage)
-        for case .made(let outputs, let removals) in stages
+        for case .made(let outputs, let removals?) in stages
         where stages.count(where: { $0 == .made(outputs, removals: removals) }) >= quorum
             && outputs.count == open.compaction.inputs.count
         {
@@ -46,7 +45,7 @@ struct StepCompletion {
         _ log: inout ReplicatedLog, _ turn: inout Turn
     ) -> LogIndex? {
         let canBeVoided: Bool = open.compaction.erasureBound == nil
-        if removals != nil, canBeVoided,
+        if canBeVoided,
             log.mayVoidStep(sparingErasures: open.compaction.sparesErasures)
         {
             return nil
@@ -54,7 +53,7 @@ struct StepCompletion {
         reportPassedReaders(&log, &turn)
         var records = records(log.ledger)
         notices.add(readers, of: open, log.ledger, to: &records)
-        if let dropped, dropped.count > 0, log.ledger.rules.version >= .v6 {
+        if let dropped, dropped.count > 0 {
             // Leave `ranges` empty: the removal baseline (a scan for removed events) that follows
             // this step records them.
             var loss = RemovalRecord(
@@ -73,7 +72,7 @@ struct StepCompletion {
             RecordEncoder.decide(revision: Revision(1), salts: log.salts, at: offset, in: &body)
         }
         ControlPayload.compactDone(
-            compaction: open.index, outputs: outputs, isRecorded: removals != nil,
+            compaction: open.index, outputs: outputs, isRecorded: true,
             removed: open.compaction.isStepOfRun ? removed : nil
         ).append(to: &body)
         return log.propose(.compactDone, records: records.count, body: body, &turn)
@@ -84,9 +83,8 @@ struct StepCompletion {
     /// change cannot keep the removal but lose the notification.
     private func reportPassedReaders(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard open.compaction.isStepOfRun, !log.ledger.considersReaders(in: open),
-            let ranges = removals,
-            let from = ranges.map(\.first).min(),
-            let until = ranges.map(\.sequences.upperBound).max()
+            let from = removals.map(\.first).min(),
+            let until = removals.map(\.sequences.upperBound).max()
         else { return }
         let report: MailReport = .compactionPassed(from..<until)
         guard log.ledger.directory.isNews(report, at: turn.wall) else { return }
@@ -102,17 +100,16 @@ struct StepCompletion {
             case .some(let policy): policy.slug
             case nil: (ledger.pendingBaseline?.cause ?? .beforeUpgrade).slug
             }
-        let ranges: [RemovalRange] = removals ?? []
         let isComplete: Bool = ledger.hasRemovalBaseline(after: step) && !step.dropsDamaged
         // The last step of a baseline scan always writes a record, to mark the scan as complete,
         // even if the step found no removed events.
-        let end: Int = max(ranges.count, step.isBaseline && isComplete ? 1 : 0)
+        let end: Int = max(removals.count, step.isBaseline && isComplete ? 1 : 0)
         return stride(from: 0, to: end, by: RemovalRecord.rangeLimit).map { start in
             RemovalRecord(
                 cause: cause, cut: step.cut,
                 timeBound: policy?.isByAge == true ? step.timeBound : nil,
                 isBaselineComplete: isComplete,
-                ranges: Array(ranges[start...].prefix(RemovalRecord.rangeLimit)),
+                ranges: Array(removals[start...].prefix(RemovalRecord.rangeLimit)),
                 applicationBound: step.expiry?.applications.map(\.timeBound).max(),
                 applications: step.expiry?.applications ?? [])
         }
@@ -132,10 +129,9 @@ extension ReplicatedLog {
 }
 
 extension CompactionReport.Stage {
-    /// Whether the report counts towards a majority. False if the reporting node has not yet
-    /// applied the upgrade that enables removal records.
-    func counts(under rules: LogRules) -> Bool {
-        guard case .made(_, let removals) = self else { return true }
-        return (removals != nil) == (rules >= .v4)
+    /// Whether the report counts towards a majority. A node of 0.7.0 lists no removed ranges while
+    /// its log is below rules 4, and reports again once it has applied the raise.
+    var counts: Bool {
+        if case .made(_, nil) = self { false } else { true }
     }
 }

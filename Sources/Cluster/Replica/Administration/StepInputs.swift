@@ -92,7 +92,6 @@ extension Records.Compaction {
     /// nil while the archive lacks the step's inputs.
     init?(next run: CompactionRun, _ log: ReplicatedLog, now: Instant) {
         guard let inputs = StepInputs(next: run, log, now: now) else { return nil }
-        let rules = log.ledger.rules.version
         let expiry = ExpiryStep(
             applications: run.applications, anchors: ExpiryAnchors.sizes(log),
             mergedByteLimit: UInt32(clamping: log.settings.segmentBytes))
@@ -100,8 +99,8 @@ extension Records.Compaction {
             inputs: inputs.segments.map(\.digest), cut: run.cut, policy: run.policy.rawValue,
             policyVersion: log.ledger.retention.version, timeBound: run.timeBound,
             generation: StepInputs.outputGeneration(of: inputs.segments),
-            sparesErasures: rules.takesStepsBetweenRounds, sealCount: inputs.sealCount,
-            expiry: expiry, shortensDigests: rules.shortensDigests)
+            sparesErasures: true, sealCount: inputs.sealCount,
+            expiry: expiry, shortensDigests: true)
         unread = log.ledger.unreadRanges(sparedBy: run)
     }
 
@@ -118,20 +117,19 @@ extension Records.Compaction {
             policy: Self.baselinePolicy, policyVersion: log.ledger.retention.version,
             timeBound: Timestamp(microseconds: .max),
             generation: StepInputs.outputGeneration(of: inputs.segments),
-            sealCount: inputs.sealCount, shortensDigests: log.ledger.rules.version.shortensDigests)
+            sealCount: inputs.sealCount, shortensDigests: true)
     }
 
     init(
         erasing inputs: [SegmentDescriptor], before bound: LogIndex, isPartial: Bool,
         _ log: ReplicatedLog
     ) {
-        let rules = log.ledger.rules.version
         self.init(
             inputs: inputs.map(\.digest), cut: log.ledger.retention.sealedSequence,
             policy: CompactionPolicy.erasures.rawValue, policyVersion: log.ledger.retention.version,
             timeBound: Timestamp(microseconds: .max),
             generation: StepInputs.outputGeneration(of: inputs),
-            erasureBound: rules.boundsErasureRounds ? bound : nil, isPartial: isPartial,
-            shortensDigests: rules.shortensDigests)
+            erasureBound: bound, isPartial: isPartial,
+            shortensDigests: true)
     }
 }

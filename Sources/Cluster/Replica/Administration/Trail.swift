@@ -50,13 +50,12 @@ extension ReplicatedLog {
         _ record: FiledRecord, by author: TokenID,
         with change: DirectoryCommand.Change = .look(at: []), _ turn: inout Turn
     ) {
-        guard ledger.rules.version >= .v3, var body = record.stored else { return }
+        guard var body = record.stored else { return }
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
         DirectoryCommand(
             request: Identifier(
-                high: ledger.rules.version >= .v5 ? FiledRecord.lastingRequest : 0,
-                low: catalogue.lastIndex.next.value), author: author,
-            change: change
+                high: FiledRecord.lastingRequest, low: catalogue.lastIndex.next.value),
+            author: author, change: change
         )
         .append(to: &body)
         propose(.directory, records: 1, body: body, &turn)

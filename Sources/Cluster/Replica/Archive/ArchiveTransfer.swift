@@ -30,8 +30,6 @@ struct ArchiveTransfer {
     var phase = Phase.manifest
     /// Events that the peer's archive has erased, and of which this node's index may have rows.
     var erased: [Sequence] = []
-    /// Those of the fetched state table; nil before it has come.
-    var rules: LogRules?
 
     /// The pause after fetched files were refused.
     static let refusalNanoseconds: UInt64 = 60_000_000_000
@@ -183,7 +181,6 @@ extension Archiver {
         self.transfer?.erased = ledger.retention.erased.filter {
             $0.removedBy.map { $0 > archive.compactedThrough } ?? true
         }.flatMap(\.sequences)
-        self.transfer?.rules = ledger.rules.version
         self.transfer?.phase = .segments(manifest, state)
         return true
     }
@@ -262,13 +259,12 @@ extension Archiver {
 
     /// Whether the file is compressed at once: the uncompressed archive may not fit the disk.
     private func compresses(fetched segment: SegmentDescriptor, _ log: ReplicatedLog) -> Bool {
-        var (archive, rules) = (log.catalogue.archive, log.ledger.rules.version)
+        var archive = log.catalogue.archive
         if let transfer {
-            guard case .segments(let manifest, _) = transfer.phase, let fetched = transfer.rules
-            else { return false }
-            (archive, rules) = (manifest, fetched)
+            guard case .segments(let manifest, _) = transfer.phase else { return false }
+            archive = manifest
         }
-        guard rules >= .v4, let count = log.settings.uncompressedSegments,
+        guard let count = log.settings.uncompressedSegments,
             let last = archive.segments.dropLast(count).last
         else { return false }
         return segment.firstIndex <= last.firstIndex

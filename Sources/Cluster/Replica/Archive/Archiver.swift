@@ -192,9 +192,7 @@ struct Archiver {
 
     /// Has the wide tables of earlier releases made short, while no merge or purge is under way.
     mutating func shortenIndex(_ log: ReplicatedLog, _ turn: inout Turn) {
-        guard log.index.hasWideTables, log.ledger.rules.version >= .v6,
-            turn.now >= shorteningRetryAt
-        else { return }
+        guard log.index.hasWideTables, turn.now >= shorteningRetryAt else { return }
         begin(.shortenIndex, &turn)
     }
 

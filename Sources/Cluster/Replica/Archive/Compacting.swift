@@ -71,11 +71,10 @@ struct Compacting {
         }
 
         /// The stage to report to the leader; nil while there is nothing to report.
-        func stage(under rules: LogRules) -> CompactionReport.Stage? {
+        var stage: CompactionReport.Stage? {
             switch phase {
             case .waiting, .making: nil
-            case .made, .swapping:
-                .made(outputs.map(\.digest), removals: rules >= .v4 ? removals : nil)
+            case .made, .swapping: .made(outputs.map(\.digest), removals: removals)
             case .withheld: .withheld
             case .failed: .failed
             case .swapped: .swapped
@@ -434,16 +433,16 @@ extension Archiver {
     /// How far this node is with the open compaction, or else that it has what the last one made; nil
     /// while there is nothing to tell.
     func report(_ log: ReplicatedLog) -> CompactionReport? {
+        // A leader of 0.7.0 would copy parts of the report into an entry that older rules cannot hold.
+        guard !log.awaitsRaise else { return nil }
         if let lacking = lackingReport(log) { return lacking }
         if let part = compacting.parts.last, part.open.index == log.ledger.retention.open?.index,
-            let stage = part.stage(under: log.ledger.rules.version)
+            let stage = part.stage
         {
-            let isListed =
-                log.ledger.rules.version >= .v6 && part.open.isByAge
-                && part.readers.size <= RemovedRanges.stepLimit
+            let isListed = part.open.isByAge && part.readers.size <= RemovedRanges.stepLimit
             return CompactionReport(
                 compaction: part.open.index, stage: stage, readers: isListed ? part.readers : nil,
-                removed: log.ledger.rules.version.recordsRunEnds ? part.tally.removed : nil)
+                removed: part.tally.removed)
         }
         let last = log.ledger.retention.compactedThrough
         guard last > .zero, log.catalogue.archive.compactedThrough >= last else { return nil }

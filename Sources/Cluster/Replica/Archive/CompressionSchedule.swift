@@ -46,9 +46,7 @@ struct CompressionSchedule {
 
     /// Hands the next task to the maintainer, if one is due.
     mutating func advance(_ log: inout ReplicatedLog, _ turn: inout Turn) {
-        guard let uncompressedCount = log.settings.uncompressedSegments,
-            log.ledger.rules.version >= .v4
-        else { return }
+        guard let uncompressedCount = log.settings.uncompressedSegments else { return }
         if version != log.catalogue.archive.version { refresh(&log, uncompressedCount) }
         guard turn.now >= deadline else { return }
         let task: CompressionTask =

@@ -98,9 +98,7 @@ struct UndoneCompactions {
 extension Archiver {
     /// The report of a node that can get the newest outputs only from a peer; nil for other nodes.
     func lackingReport(_ log: ReplicatedLog) -> CompactionReport? {
-        guard log.ledger.rules.version >= .v4, lacksCompaction(log), !hasKeptArchive(log) else {
-            return nil
-        }
+        guard lacksCompaction(log), !hasKeptArchive(log) else { return nil }
         // An archive that lacks segments is none to keep.
         guard log.replaced.isEmpty else {
             return CompactionReport(

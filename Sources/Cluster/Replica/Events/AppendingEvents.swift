@@ -41,7 +41,7 @@ extension ReplicatedLog {
             // was recorded before the revocation.
             case .duplicate(let first):
                 let current = try current(upTo: newest)?.revision ?? .zero
-                let reportsCurrent = ledger.rules.version >= .v6 && current != first.revision
+                let reportsCurrent = current != first.revision
                 return duplicate(of: first, current: reportsCurrent ? current : nil, &turn)
             case .conflict(let current): return mayWrite ? .conflict(current) : .tokenRefused
             case .append(let revision):
@@ -103,8 +103,7 @@ extension ReplicatedLog {
         if RecoveredMark.isSet(on: item.record, in: bytes) {
             return replaces(current, byRecovered: item, bytes, &turn).map(!)
         }
-        guard item.record.stopTime == nil, item.expected == nil, current.mayBeStop,
-            ledger.rules.version >= .v6
+        guard item.record.stopTime == nil, item.expected == nil, current.mayBeStop
         else { return false }
         return test(current, &turn) { stored, _ in
             stored.stopTime != nil && stored.startedAt == item.record.startedAt

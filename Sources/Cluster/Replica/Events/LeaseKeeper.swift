@@ -12,7 +12,7 @@ import SegmentLog
 // - a grant goes only to the applied holder, never while its release is proposed, and only after a
 //   majority has confirmed this leader since the request arrived
 
-/// The leader's lease state that is not in the log, from `LogRules.v4` on.
+/// The leader's lease state that is not in the log.
 struct LeaseKeeper {
     /// Subjects with a waiting change, and grants that wait. Gateways repeat what is dropped.
     static let limit: Int = 65_536
@@ -157,14 +157,11 @@ struct LeaseKeeper {
 }
 
 extension Replica {
-    /// Whether the leader times leases. Claims and uses of rules 3 are then ignored.
-    var keepsLeases: Bool { log.ledger.rules.version >= .v4 }
-
     /// Claims, renewals and releases from a gateway.
     package mutating func noteLeases(
         _ requests: [LeaseRequest], from client: ClientID, _ turn: inout Turn
     ) {
-        guard log.serves, keepsLeases else { return }
+        guard log.serves else { return }
         chores.wake(.bookkeeping)
         let time: Timestamp = log.nextClock(turn)
         for request in requests {
@@ -183,7 +180,7 @@ extension Replica {
             leases.unconfirmed.removeAll()
         }
         // A holder's reports go first: the next holder must see what became of its attempts.
-        guard log.serves, keepsLeases, leases.proposed <= log.ledger.applied,
+        guard log.serves, leases.proposed <= log.ledger.applied,
             mailing.reports.isEmpty
         else { return }
         let changes: [LeaseChange] = leases.takeChanges(

@@ -23,18 +23,10 @@ extension Replica {
     package mutating func noteMail(_ reports: [MailReport]) {
         guard log.serves else { return }
         chores.wake(.bookkeeping)
-        let knowsAll = log.ledger.rules.version >= .v3
-        let reports: [MailReport] = reports.compactMap(admitted)
-        for report in knowsAll ? reports : reports.compactMap(\.older)
+        for report in reports.compactMap(admitted)
         where mailing.reports.count < PendingMail.limit && !mailing.reports.contains(report) {
-            if case .witnessConflict = report, log.ledger.rules.version < .v4 { continue }
-            if case .targetBusy = report, log.ledger.rules.version < .v4 { continue }
-            if case .finding = report, log.ledger.rules.version < .v6 { continue }
-            if case .target = report, log.ledger.rules.version < .v5 { continue }
             if case .monitors(let new) = report {
-                guard new.position <= log.ledger.nextSequence,
-                    new.rules <= max(log.ledger.rules.version, .v4)
-                else { continue }
+                guard new.position <= log.ledger.nextSequence else { continue }
                 // Only one of them can count, and each may be large.
                 mailing.reports.removeAll { if case .monitors = $0 { true } else { false } }
             }
@@ -42,9 +34,6 @@ extension Replica {
                 continue
             }
             mailing.reports.append(report)
-            if case .sink(let report) = report, case .released = report.news {
-                subscribing.forget(report.sink)
-            }
         }
     }
 
@@ -52,9 +41,10 @@ extension Replica {
     private func admitted(_ report: MailReport) -> MailReport? {
         switch report {
         case .compactionPassed, .revisionsLost: nil
+        // A gateway of 0.7.0 claims mail this way until it hears that old rules were raised.
+        case .claim, .release: nil
         case .refusals: log.ledger.rules.version.recordsRefusedPosts ? report : nil
-        case .sink(let report):
-            log.ledger.directory.report(report, under: log.ledger.rules.version).map { .sink($0) }
+        case .sink(let report): log.ledger.directory.admitted(report).map { .sink($0) }
         default: report
         }
     }
@@ -65,7 +55,6 @@ extension Replica {
         guard log.serves, mailing.proposed <= log.ledger.applied else { return }
         let time = log.nextClock(turn)
         if let upgrade = log.ledger.neededAlertUpgrade { mailing.reports.insert(upgrade, at: 0) }
-        if keepsLeases { mailing.reports.removeAll(where: \.isAboutLease) }
         let news = mailing.reports.filter { log.ledger.directory.isNews($0, at: time) }
         let reports = Array(news.prefix(MailReport.limit))
         mailing.reports = Array(news.dropFirst(MailReport.limit))
@@ -93,18 +82,5 @@ extension Replica {
             let row = log.ledger.directory.subscription(report.sink)
         else { return nil }
         return report.news == .paused(SinkPause.emptied(row.name)) ? row : nil
-    }
-}
-
-extension MailReport {
-    /// Whether it claims or releases a lease as rules 3 do.
-    fileprivate var isAboutLease: Bool {
-        switch self {
-        case .claim, .release: return true
-        case .sink(let report):
-            if case .released = report.news { return true }
-            return false
-        default: return false
-        }
     }
 }

@@ -35,9 +35,6 @@ extension ReplicatedLog {
     mutating func claim(
         _ record: RecordView, _ bytes: Span<UInt8>, on newest: IndexedRevision, _ turn: inout Turn
     ) throws(IndexDamage) -> Claim? {
-        guard ledger.rules.version >= .v3 else {
-            return .revise(owner: newest.owner, foreignOwner: nil)
-        }
         guard let owner = try owner(of: newest, &turn) else { return nil }
         let writer = ledger.number(record, in: bytes)
         if writer.isOnSide(of: owner) { return .revise(owner: owner, foreignOwner: nil) }
@@ -58,7 +55,7 @@ extension ReplicatedLog {
     func refiled(_ record: RecordView, _ bytes: Span<UInt8>, for owner: NumberedWriter)
         -> (record: RecordView, bytes: [UInt8])?
     {
-        guard ledger.rules.version >= .v6, let slug = ledger.application(of: owner)?.slug,
+        guard let slug = ledger.application(of: owner)?.slug,
             !bytes.copy(record.application).elementsEqual(slug.utf8)
         else { return nil }
         let copy = RecordEncoder.refiled(record, in: bytes, under: Array(slug.utf8))
@@ -80,7 +77,6 @@ extension ReplicatedLog {
     mutating func mayErase(_ request: CommandRequest, _ newest: IndexedRevision, _ turn: inout Turn)
         throws(IndexDamage) -> Bool?
     {
-        guard ledger.rules.version >= .v3 else { return true }
         guard let owner = try owner(of: newest, &turn) else { return nil }
         return ledger.directory.reaches(
             request.command.author, "erase", as: request.application,
@@ -105,7 +101,7 @@ extension ReplicatedLog {
 
     /// `Erasure.owner` for the event with this unique_id.
     mutating func ownerToKeep(of id: [UInt8], _ turn: inout Turn) -> String? {
-        ledger.rules.version >= .v5 ? try? application(ofEvent: id, &turn) : nil
+        try? application(ofEvent: id, &turn)
     }
 
     /// The owner of the event whose newest revision is `newest`; nil in the same cases as `claim`.

@@ -20,7 +20,7 @@ extension Replica {
 
     private func isWorthRecording(_ use: SessionUse) -> Bool {
         guard let session = log.ledger.directory.session(use.session) else {
-            return log.ledger.rules.version >= .v5 && log.ledger.directory.isOnNewDay(use)
+            return log.ledger.directory.isOnNewDay(use)
         }
         return use.usedAt >= session.usedAt.advanced(byMicroseconds: SessionRules.useInterval)
     }

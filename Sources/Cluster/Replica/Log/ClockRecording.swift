@@ -59,7 +59,7 @@ extension ReplicatedLog {
     /// Writes an entry once a credential has expired, so that a clock that is set back cannot revive it.
     private mutating func recordExpiries(_ turn: inout Turn) {
         let waited: UInt = expiryWatch.checkedAt.microseconds(until: turn.wall).magnitude
-        guard waited >= ExpiryWatch.intervalMicroseconds, ledger.rules.version.recordsClock,
+        guard waited >= ExpiryWatch.intervalMicroseconds,
             let recorded = proposedReading?.clock ?? catalogue.lastHeader?.timestamp
         else { return }
         expiryWatch.checkedAt = turn.wall
@@ -75,7 +75,7 @@ extension ReplicatedLog {
 
     /// The reading that the next entry needs; nil if the log's time will do.
     private func dueReading(_ turn: borrowing Turn) -> ClockReading? {
-        guard ledger.rules.version.recordsClock, let last = catalogue.lastHeader else { return nil }
+        guard let last = catalogue.lastHeader else { return nil }
         let majority = placement.clocks.majority(against: turn.wall, voters: voters, now: turn.now)
         let clock = majority?.time ?? turn.wall
         let isAhead =

@@ -38,7 +38,7 @@ extension ReplicatedLog {
                 }
                 receipt.salt = Identifier(salt.span, at: 0)
                 receipt.leafHash = leaf.hash(entry: leafEntry)
-                receipt.isCompacted = ledger.rules.version >= .v6
+                receipt.isCompacted = true
                 return receipt
             }
         }

@@ -20,7 +20,7 @@ package struct SpaceSurvey: Sendable {
     private static let minimumSeconds: UInt64 = 3_600
     private static let treeBytesPerEvent: Double = 32.1
     /// An event takes 26 bytes of a short index table if it has one revision, and 17 each with two.
-    private static let indexBytesPerEvent: (short: Double, wide: Double) = (22, 62.5)
+    private static let indexBytesPerEvent: Double = 22
     /// A row of a segment's places.
     private static let bytesPerEntry: Double = 21
 
@@ -32,7 +32,6 @@ package struct SpaceSurvey: Sendable {
     let lastIndex: LogIndex
     let nextSequence: Sequence
     let compresses: Bool
-    let hasShortRows: Bool
     let now: Timestamp
 
     /// `files` are allocated bytes by name.
@@ -108,8 +107,7 @@ package struct SpaceSurvey: Sendable {
         let before: SegmentDescriptor? = archive[..<first].last
         let events: UInt64 = nextSequence.value - (before?.nextSequence.value ?? 0)
         let entries: UInt64 = lastIndex.value - (before?.lastIndex.value ?? 0)
-        let index = hasShortRows ? Self.indexBytesPerEvent.short : Self.indexBytesPerEvent.wide
-        return sum + Double(events) * (index + Self.treeBytesPerEvent)
+        return sum + Double(events) * (Self.indexBytesPerEvent + Self.treeBytesPerEvent)
             + Double(entries) * Self.bytesPerEntry
     }
 }
@@ -123,8 +121,7 @@ extension Replica {
             tailStart: tail.first.flatMap { log.catalogue.place(of: $0.firstIndex) }?.header
                 .timestamp,
             lastIndex: log.catalogue.lastIndex, nextSequence: log.catalogue.nextSequence,
-            compresses: log.settings.uncompressedSegments != nil,
-            hasShortRows: log.ledger.rules.version >= .v6, now: now)
+            compresses: log.settings.uncompressedSegments != nil, now: now)
     }
 
     /// nil if the directory could not be read.

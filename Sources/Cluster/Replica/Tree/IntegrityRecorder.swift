@@ -23,7 +23,7 @@ struct IntegrityRecorder {
         turn.maintenance.append(.storeRepairs(repairs))
     }
 
-    /// The next report of this node for the leader. Older rules cannot record any.
+    /// The next report of this node for the leader.
     mutating func next(
         alarm: IntegrityReport?, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> IntegrityReport? {
@@ -31,7 +31,7 @@ struct IntegrityRecorder {
             repairs.removeAll(where: log.hasRecorded)
             turn.maintenance.append(.storeRepairs(repairs))
         }
-        return log.ledger.rules.version >= .v4 ? repairs.first ?? alarm : nil
+        return repairs.first ?? alarm
     }
 
     mutating func note(_ report: IntegrityReport?, of node: NodeID) {
@@ -43,7 +43,7 @@ struct IntegrityRecorder {
     /// Nodes repeat their reports, so one that cannot be proposed is dropped.
     mutating func propose(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard !received.isEmpty else { return }
-        guard log.serves, log.ledger.rules.version >= .v4 else { return received.removeAll() }
+        guard log.serves else { return received.removeAll() }
         guard log.openCommand == nil, case let report = received.removeFirst(),
             !log.hasRecorded(report)
         else { return }

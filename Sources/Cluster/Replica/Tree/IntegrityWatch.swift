@@ -99,9 +99,7 @@ struct IntegrityWatch {
         if isUrgent { isAuditing = false }
         follow(tree)
         switch result {
-        // Older rules have no tree, so no later audit could end a finding.
-        case .audited(let audit) where !audit.matchesManifest && log.ledger.rules.version >= .v3:
-            take(audit, &log, &turn)
+        case .audited(let audit) where !audit.matchesManifest: take(audit, &log, &turn)
         case _ where !tree.isUsable: break
         case .audited(let audit): take(audit, &log, &turn)
         case .damagedTree: tree.rebuild(&turn)

@@ -43,8 +43,7 @@ struct SigningWatch {
     /// A leader names its key in the log, with a record if the log had another one.
     mutating func proposeKey(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard log.serves else { return keyEntry = .zero }
-        guard let keyID, keyID != log.ledger.signingKeyID, keyEntry <= log.ledger.applied,
-            log.ledger.rules.version >= .v5
+        guard let keyID, keyID != log.ledger.signingKeyID, keyEntry <= log.ledger.applied
         else { return }
         if let old = log.ledger.signingKeyID {
             var record = FiledRecord(
@@ -102,8 +101,7 @@ struct SigningWatch {
     /// Responds to confirmed requests, and notes whether events wait for a checkpoint.
     mutating func advance(_ log: ReplicatedLog, _ turn: inout Turn) {
         let size: UInt64 = log.ledger.checkpoint?.size ?? 0
-        let isWaiting: Bool =
-            log.ledger.rules.version >= .v3 && log.ledger.nextSequence.value > size
+        let isWaiting: Bool = log.ledger.nextSequence.value > size
         if !isWaiting || size != signedSize { waitingSince = nil }
         if isWaiting, waitingSince == nil { waitingSince = turn.now }
         signedSize = size

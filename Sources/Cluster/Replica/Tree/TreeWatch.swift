@@ -83,7 +83,7 @@ struct TreeWatch {
     }
 
     private func isBehind(_ log: ReplicatedLog) -> Bool {
-        guard !isGrowing, log.ledger.rules.version >= .v3 else { return false }
+        guard !isGrowing else { return false }
         guard let report, !isWrong else { return true }
         return report.lastIndex < Self.end(log) || !comparable(report).isEmpty
     }
@@ -277,9 +277,7 @@ struct TreeWatch {
     // MARK: Checkpoints
 
     private func isCheckpointWanted(_ log: ReplicatedLog) -> Bool {
-        guard let agreed, hasSigner, log.ledger.rules.version >= .v3 else {
-            return false
-        }
+        guard let agreed, hasSigner else { return false }
         return agreed.size > max(proposed, log.ledger.checkpoint?.size ?? 0)
     }
 
@@ -308,9 +306,7 @@ struct TreeWatch {
         of holder: UInt64, at size: UInt64, _ log: inout ReplicatedLog, _ turn: inout Turn
     ) -> Fetched.Outcome {
         guard log.serves else { return .damaged }
-        guard log.ledger.rules.version >= .v4, size <= log.ledger.nextSequence.value else {
-            return .absent
-        }
+        guard size <= log.ledger.nextSequence.value else { return .absent }
         guard log.ledger.anchors.size(of: holder) < size else { return .found }
         if proposedAnchor <= log.ledger.applied {
             proposedAnchor = log.propose(.anchor(holder: holder, size: size), &turn)

@@ -87,8 +87,7 @@ extension StoreHistory {
         compare(["monitors/", "cluster/settings"]) { then in
             let recipients = FindingAudience(now).recipients
             let kept = recipients.filter(FindingAudience(then).recipients.contains)
-            return kept == recipients || !present.ledger.rules.version.sendsOwnProblems
-                ? nil : .limitNotify(to: kept)
+            return kept == recipients ? nil : .limitNotify(to: kept)
         }
         compare(["mail/"]) {
             $0.mailServer == nil && now.mailServer != nil ? .deleteMailServer : nil

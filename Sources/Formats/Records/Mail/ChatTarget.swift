@@ -25,11 +25,6 @@ package struct ChatTarget: Equatable, Sendable {
         Sink.Kind.allCases.filter(\.hasSecretURL).map(\.slug).joined(separator: ", ")
     }
 
-    /// The first kind among `recipients` that a log cannot name under `rules`.
-    package static func newerKind(among recipients: [String], than rules: LogRules) -> Sink.Kind? {
-        recipients.compactMap { ChatTarget($0)?.kind }.first { $0.firstRules > rules }
-    }
-
     /// Lower-case letters, digits and hyphens, as for sinks: a name cannot leave its directory.
     package static func isName(_ text: String) -> Bool {
         (1...nameBytes).contains(text.utf8.count)
@@ -42,23 +37,9 @@ package struct ChatTarget: Equatable, Sendable {
 extension Sink.Kind {
     /// Whether the receiver's URL is a credential. It is then in the secret file, not in the log.
     package var hasSecretURL: Bool { [.slack, .teams, .json, .ntfy, .pagerduty].contains(self) }
-
-    /// The oldest rules under which a log may name this kind.
-    package var firstRules: LogRules {
-        switch self {
-        case .webhook, .splunk, .otlp, .syslog: .v3
-        case .slack, .teams, .json: .v4
-        case .ntfy, .pagerduty: .v5
-        }
-    }
 }
 
 extension MailRules {
-    /// The first kind of chat target in an alert that a log cannot name under `rules`.
-    package func newerKind(than rules: LogRules) -> Sink.Kind? {
-        ChatTarget.newerKind(among: alerts.flatMap(\.recipients), than: rules)
-    }
-
     /// Whether anything goes out as mail.
     package var sendsMail: Bool {
         welcomes || alerts.contains { $0.recipients.contains { ChatTarget($0) == nil } }

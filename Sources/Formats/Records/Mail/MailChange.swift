@@ -187,21 +187,6 @@ package enum MailReport: Equatable, Sendable {
     /// From `LogRules.v9` on.
     case refusals(RefusalReport)
 
-    /// The report as rules before `LogRules.v3` know it; nil where they know none.
-    package var older: MailReport? {
-        switch self {
-        case .unanswered(let mail, let attempt, let reason),
-            .refused(let mail, let attempt, let reason):
-            .failed(mail, attempt: attempt, reason: reason)
-        case .keepNotices, .targetTested: nil
-        case .slow(let mail): .overdue(mail)
-        case .witnessConflict, .target, .refusals: nil
-        case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
-        case .doubt, .sink, .compactionPassed, .revisionsLost, .finding: nil
-        case .claim, .delivered, .failed, .overdue, .release: self
-        }
-    }
-
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         let place = cursor.offset
         switch try cursor.integer(bytes, as: UInt8.self) {

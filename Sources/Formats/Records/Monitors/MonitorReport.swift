@@ -62,14 +62,6 @@ package struct MonitorReport: Equatable, Sendable {
                 nil
             }
         }
-
-        fileprivate var rules: LogRules {
-            switch self {
-            case .open, .close, .announce, .checked: .v4
-            case .coverage, .openInReserve, .noRoom, .hold, .quietTimeOver, .tellEnds, .name: .v5
-            case .keepPeriods, .unjudged: .v6
-            }
-        }
     }
 
     /// Transitions of one report. More wait for the next.
@@ -86,11 +78,6 @@ package struct MonitorReport: Equatable, Sendable {
         self.revision = revision
         self.position = position
         self.transitions = transitions
-    }
-
-    /// The oldest rules that know all its transitions.
-    package var rules: LogRules {
-        transitions.lazy.map(\.rules).max() ?? .v4
     }
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {

@@ -159,7 +159,7 @@ package struct ChatScheduler: Sendable {
         state.wantedSince = isWanted && !isHeld ? state.wantedSince ?? now : nil
         let waited = state.wantedSince.map(now.nanoseconds(since:)) ?? .max
         if isWanted && (!yields || waited >= Self.yieldNanoseconds) || state.attempt != nil {
-            if let request = state.lease.request(rules: .v4, at: moment) {
+            if let request = state.lease.request(at: moment) {
                 leaseRequests.append(request)
             }
         }
@@ -318,7 +318,7 @@ package struct ChatScheduler: Sendable {
     package mutating func leave() {
         reports = Array(outcomes.prefix(MailReport.limit))
         for name in targets.keys.sorted() where targets[name]?.attempt == nil {
-            if let release = targets[name]?.lease.release(rules: .v4) {
+            if let release = targets[name]?.lease.release() {
                 leaseRequests.append(release)
             }
         }

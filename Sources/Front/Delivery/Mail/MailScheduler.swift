@@ -57,8 +57,6 @@ package struct MailScheduler: Sendable {
         let startedAt: Instant
     }
 
-    /// The log's rules; the driver keeps them current.
-    package var rules: LogRules = .v1
     /// Mail that waits for the end of a mute; the driver keeps it current.
     package var muted: Set<UInt64> = []
     /// Whether this gateway has a mail server that it can use; the driver keeps it current.
@@ -173,7 +171,7 @@ package struct MailScheduler: Sendable {
     /// The last reports of a gateway that ends; attempts under way count as unanswered. The release
     /// of its lease is added to `leaseRequests`.
     package mutating func leave(at now: Instant) -> [MailReport] {
-        guard let release = lease.release(rules: rules) else { return [] }
+        guard let release = lease.release() else { return [] }
         leaseRequests.append(release)
         let failure = MailFailure(.unanswered, "the gateway ended before an answer came")
         let reports = inFlight.map { failure.report($0.mail) } + outcomes
@@ -208,7 +206,7 @@ package struct MailScheduler: Sendable {
             delivers ? dueMail.first + dueMail.order.parts.filter { $0.order.target == nil } : []
         if let next = dueMail.nextTime { wake(at: next) }
         guard !due.isEmpty || !inFlight.isEmpty else { return }
-        if let request = lease.request(rules: rules, at: moment) { leaseRequests.append(request) }
+        if let request = lease.request(at: moment) { leaseRequests.append(request) }
         wake(at: lease.nextRequest(now: now))
         guard mayStart(at: now) else { return }
         for mail in due where !occupied.contains(mail.order.recipient) || !mail.order.isOfIncidents

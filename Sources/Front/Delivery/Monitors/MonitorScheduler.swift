@@ -67,14 +67,14 @@ package struct MonitorScheduler: Sendable {
         let hidesRuns: Bool = microsecondsBehind > HistoryWindow.aheadMicroseconds
         if transition != .unchanged || !isWanted || isStale || hidesRuns { dropEngine() }
         guard isWanted else { return }
-        if let request = current.request(rules: .v4, at: moment) { leaseRequests.append(request) }
+        if let request = current.request(at: moment) { leaseRequests.append(request) }
         guard current.isMine, !hidesRuns else { return }
         if engine == nil {
             // The leader may not have found yet that the clock is behind. If it had been ahead
             // instead, the leader moves the times of these incidents back within minutes.
             let latest = HistoryWindow(now: moment.wall).plausibleStarts.upperBound
             let isDoubtful = book.incidents.open.contains { $0.openedAt > latest }
-            if isDoubtful, environment.rules.recordsClock { return }
+            if isDoubtful { return }
             engine = MonitorEngine(book, environment, logEnd: logEnd, now: moment.now)
         }
         engine?.update(environment)
@@ -127,6 +127,6 @@ package struct MonitorScheduler: Sendable {
     /// Lets another gateway take over at once. Only for a gateway that ends.
     package mutating func leave() -> [LeaseRequest] {
         dropEngine()
-        return lease?.release(rules: .v4).map { [$0] } ?? []
+        return lease?.release().map { [$0] } ?? []
     }
 }

@@ -76,8 +76,6 @@ package struct SinkScheduler: Sendable {
     package var names: Set<String> = [] {
         didSet { if names != oldValue { isDue = true } }
     }
-    /// The log's rules, as far as they are known.
-    package var rules: LogRules = .v3
     /// The newest erasure that this gateway knows of, and when that was last known to be true.
     package var erasedThrough: LogIndex = .zero
     package var heardAt: Instant = .zero
@@ -119,7 +117,7 @@ package struct SinkScheduler: Sendable {
         var releases: [LeaseRequest] = []
         for id in states.keys.sorted() {
             guard var state = states[id], state.flight == nil,
-                let release = state.lease.release(position: state.cursor.position, rules: rules)
+                let release = state.lease.release(position: state.cursor.position)
             else { continue }
             releases.append(release)
             states[id] = state
@@ -163,16 +161,16 @@ package struct SinkScheduler: Sendable {
         if isWanted || state.lease.isMine && isUnfinished,
             let request = state.lease.request(
                 position: state.cursor.position,
-                claimDelayNanoseconds: UInt64(heldCount) * Self.courtesyNanoseconds, rules: rules,
+                claimDelayNanoseconds: UInt64(heldCount) * Self.courtesyNanoseconds,
                 at: moment)
         {
             leaseRequests.append(request)
         }
         guard state.lease.isMine else { return }
-        for news in state.news(sink, rules: rules, now: now) {
+        for news in state.news(sink, now: now) {
             let report = SinkReport(
                 sink: row.id, reader: gateway, round: sink.round,
-                createdAt: rules >= .v4 ? row.createdAt : nil, news)
+                createdAt: row.createdAt, news)
             reports.append(.sink(report))
         }
         let duration: UInt64 = Self.sendingNanoseconds + Self.answerNanoseconds
@@ -221,9 +219,8 @@ package struct SinkScheduler: Sendable {
         state.cursor.beginRead(exchange, erasedThrough: erasedThrough)
         let cursor: SinkCursor = state.cursor
         let isResend: Bool = cursor.resend != nil
-        // Nodes of older releases apply the conditions to administrative events, too.
         let administration: EventFilter.Resources =
-            rules >= .v4 && !PlantedBug.filterHidesErasures.isPlanted ? .allAdministration : .all
+            PlantedBug.filterHidesErasures.isPlanted ? .all : .allAdministration
         questions.append(
             Question(
                 exchange: exchange, row: row, known: cursor.known, from: cursor.next,

@@ -125,15 +125,15 @@ struct SinkState: Sendable {
     // MARK: What the log has to be told
 
     /// The changes that the directory does not show yet, except those just reported.
-    mutating func news(_ sink: Sink, rules: LogRules, now: Instant) -> [SinkReport.News] {
+    mutating func news(_ sink: Sink, now: Instant) -> [SinkReport.News] {
         var due: [SinkReport.News] = []
-        if let news = change(of: sink, rules: rules, now: now),
+        if let news = change(of: sink, now: now),
             Self.isOver(reportedAt, Self.repeatNanoseconds, now)
         {
             reportedAt = now
             due.append(news)
         }
-        guard rules >= .v4, health != sink.history.health else { return due }
+        guard health != sink.history.health else { return due }
         var logged: SinkHealth = sink.history.health
         if logged.lastSuccessAt != .absent { logged.lastSuccessAt = health.lastSuccessAt }
         let interval: UInt64 = logged == health ? Self.successNanoseconds : Self.repeatNanoseconds
@@ -142,10 +142,9 @@ struct SinkState: Sendable {
         return due + [.health(health)]
     }
 
-    private func change(of sink: Sink, rules: LogRules, now: Instant) -> SinkReport.News? {
+    private func change(of sink: Sink, now: Instant) -> SinkReport.News? {
         switch unlogged {
-        case .skip(let range, _):
-            return rules >= .v4 ? .skipped(range) : .refused(range.last, range.reason)
+        case .skip(let range, _): return .skipped(range)
         case .resend(let sequences, let missing): return .resent(sequences, missing: missing)
         case .pause(let reason): return .paused(reason)
         case nil:

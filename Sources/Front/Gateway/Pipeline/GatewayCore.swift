@@ -322,8 +322,7 @@ package struct GatewayCore {
                 credential = try Authorization.acting(credential, for: slug, state)
             }
         }
-        dailyUses.note(
-            credential.id, user: credential.authority.user, at: time.wall, rules: state.logRules)
+        dailyUses.note(credential.id, user: credential.authority.user, at: time.wall)
         return credential
     }
 

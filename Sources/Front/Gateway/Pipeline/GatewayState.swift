@@ -52,7 +52,7 @@ package struct GatewayState {
     /// The newest erasure, the end of the log and its rules, as far as nodes have told.
     package var erasedThrough: LogIndex = .zero
     package var logEnd: Sequence = .zero
-    package var logRules: LogRules = .v1
+    package var logRules: LogRules = .minimum
     /// Whether too few nodes had disk space, by the last status.
     package var areDisksFull: Bool = false
     var unreadMarks: [SubscriptionID: UnreadMark] = [:]
@@ -71,9 +71,6 @@ package struct GatewayState {
     package func mayHaveUndeliveredMail(since logTime: Timestamp) -> Bool {
         owesMail || notifiedAt.map { $0 >= mailTime(from: logTime) } ?? false
     }
-
-    /// Whether the log's rules give events owners. Before that, whoever may read sees everything.
-    var knowsOwners: Bool { directory?.knowsOwners ?? false }
 
     /// Lets `apply` carry out the change, and returns its result.
     package mutating func changeDirectory(

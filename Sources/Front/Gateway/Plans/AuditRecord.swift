@@ -16,16 +16,14 @@ enum AuditRecord {
 }
 
 extension GatewayState {
-    /// nil before rules 5: older nodes would not remove a deleted user's address.
-    package func origin(of author: TokenID, from source: RequestSource) -> RecordOrigin? {
-        guard logRules >= .v5 else { return nil }
+    package func origin(of author: TokenID, from source: RequestSource) -> RecordOrigin {
         let user = directory?.session(author)?.user ?? directory?.user(behind: author)
         return RecordOrigin(address: source.address, user: user)
     }
 
-    package func origin(of plan: CommandPlan, from source: RequestSource) -> RecordOrigin? {
+    package func origin(of plan: CommandPlan, from source: RequestSource) -> RecordOrigin {
         switch plan.command.change {
-        case .directory(.createSession(let row, _)) where logRules >= .v5:
+        case .directory(.createSession(let row, _)):
             RecordOrigin(address: source.address, user: row.user)
         case .directory(.signIn(let signIn)):
             RecordOrigin(address: source.address, user: signIn.session.user)

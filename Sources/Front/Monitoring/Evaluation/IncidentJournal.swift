@@ -51,8 +51,6 @@ struct IncidentJournal: Sendable {
     private(set) var revision: UInt64
     private var openKeys: Set<IncidentKey>
     private var openedCount: UInt64
-    /// Whether the log's rules give each monitor a reserve of incidents.
-    var hasReserves: Bool = false
     /// The number of `entries`, by monitor.
     private var counts: [UInt64: Int] = [:]
     /// The monitors with an incident that found no room.
@@ -151,7 +149,7 @@ struct IncidentJournal: Sendable {
 
     private func hasRoom(for monitor: UInt64) -> Bool {
         entries.count < MonitorLimits.openIncidents
-            || hasReserves && counts[monitor, default: 0] < MonitorLimits.reservedIncidents
+            || counts[monitor, default: 0] < MonitorLimits.reservedIncidents
     }
 
     /// True once when there is room again after an incident found none.
@@ -165,7 +163,6 @@ struct IncidentJournal: Sendable {
     func warnings(_ book: MonitorBook, _ calendar: QuietCalendar, now: Timestamp) -> [MonitorReport
         .Transition]
     {
-        guard hasReserves else { return [] }
         let ids = refused.subtracting(book.withoutRoom).filter {
             !hasRoom(for: $0) && book.monitor($0)?.isMuted(at: now) == false
                 && calendar.end(of: $0) == nil

@@ -126,8 +126,7 @@ package struct MonitorEngine: Sendable {
 
     /// Takes in the settings of applications.
     package mutating func update(_ latest: MonitorEnvironment) {
-        guard latest.applications != environment.applications || latest.rules != environment.rules
-        else { return }
+        guard latest.applications != environment.applications else { return }
         let hasChanged: Bool = environment.applications.contains { old in
             latest.application(old.slug).map { $0.times != old.times || $0.number != old.number }
                 ?? false
@@ -147,7 +146,6 @@ package struct MonitorEngine: Sendable {
         }
         observe(book)
         guard !isOutdated else { return }
-        journal.hasReserves = environment.rules >= .v5
         if follower.soughtTime == nil {
             if !hasRules { updateRules(book) }
             var work: Int = Self.workPerTurn
@@ -318,7 +316,7 @@ package struct MonitorEngine: Sendable {
             guard let row = book.monitor(state.id) else { continue }
             let isReplaced: Bool = live.states[state.id] != nil
             state.quietThrough = max(row.checkedThrough, isReplaced ? follower.logged : .absent)
-            let isUnseen = environment.rules.recordsClock && row.coverage == nil
+            let isUnseen = row.coverage == nil
             state.isNew = !isReplaced && (isUnseen || row.checkedThrough <= row.changedAt)
             state.watch.follow(row, book)
             state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
@@ -354,7 +352,7 @@ package struct MonitorEngine: Sendable {
             + (isSettled
                 ? newCoverage(book, at: moment) + journal.warnings(book, calendar, now: moment.wall)
                     + endedQuietTimes(book, now: moment.wall) : [])
-        others += recorder.transitions(book, rules: environment.rules)
+        others += recorder.transitions(book)
         let hasNews: Bool = !journal.queue.isEmpty || !others.isEmpty
         // A successor could not tell when events arrived that are dated in the future.
         let isMisdated =
@@ -409,16 +407,14 @@ package struct MonitorEngine: Sendable {
             guard case .close? = $0.transition else { return false }
             return book.monitor($0.monitor)?.mutedUntil != nil
         }
-        return isNeeded && environment.rules >= .v5 ? [.tellEnds] : []
+        return isNeeded ? [.tellEnds] : []
     }
 
     /// Each report sends the directory to all gateways, so counts that keep changing are told rarely.
     private mutating func newCoverage(_ book: MonitorBook, at moment: Moment)
         -> [MonitorReport.Transition]
     {
-        guard environment.rules >= .v5, coverageAt <= moment.now, let time = caughtUpAt else {
-            return []
-        }
+        guard coverageAt <= moment.now, let time = caughtUpAt else { return [] }
         let now = EvaluationTime(
             now: time, wall: time, logged: follower.logged, resumedAt: resumedAt)
         let transitions = live.newCoverage(book, now)

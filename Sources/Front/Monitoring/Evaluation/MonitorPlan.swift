@@ -8,10 +8,8 @@ package import Times
 package struct MonitorEnvironment: Sendable {
     package let applications: [ApplicationRow]
     package let zones: TimeZones
-    package let rules: LogRules
 
-    package init(applications: [ApplicationRow], zones: TimeZones, rules: LogRules = .v4) {
-        self.rules = rules
+    package init(applications: [ApplicationRow], zones: TimeZones) {
         self.applications = applications
         self.zones = zones
     }

@@ -50,12 +50,12 @@ struct PeriodRecorder: Sendable {
         }
     }
 
-    mutating func transitions(_ book: MonitorBook, rules: LogRules) -> [MonitorReport.Transition] {
+    mutating func transitions(_ book: MonitorBook) -> [MonitorReport.Transition] {
         pending.removeAll { monitor, period in
-            rules < .v6 || book.unjudged.periods[monitor]?.contains(period) == true
+            book.unjudged.periods[monitor]?.contains(period) == true
                 || monitor != PeriodTable.allMonitors && book.monitor(monitor) == nil
         }
-        return (rules < .v6 || book.unjudged.isOn ? [] : [.keepPeriods])
+        return (book.unjudged.isOn ? [] : [.keepPeriods])
             + pending.prefix(IncidentJournal.reportLimit / 2).map { .unjudged(monitor: $0, $1) }
     }
 }

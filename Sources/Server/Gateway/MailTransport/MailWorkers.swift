@@ -96,7 +96,6 @@ final class MailWorkers: BackgroundWork {
         let book = directory.mail
         desk.muted = loop.features.notices.held(directory.monitors, loop)
         desk.usesSMTP = if case .smtp? = delivery?.way { true } else { false }
-        desk.rules = loop.core.state.logRules
         for grant in loop.cluster.leaseGrants { desk.receive(grant) }
         desk.advance(book, now: now, wall: GatewayServer.wall)
         let attempts: [MailScheduler.Attempt] = desk.attempts

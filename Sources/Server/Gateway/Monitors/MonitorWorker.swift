@@ -58,8 +58,7 @@ final class MonitorWorker: BackgroundWork {
         scheduler.advance(
             directory?.monitors ?? MonitorBook(),
             MonitorEnvironment(
-                applications: directory?.applications ?? [], zones: loop.core.state.zones,
-                rules: loop.core.state.logRules),
+                applications: directory?.applications ?? [], zones: loop.core.state.zones),
             logEnd: loop.core.state.logEnd,
             takesEvents: loop.cluster.leader != nil
                 && !ClusterStatus.disksAreFull(loop.cluster.nodes),

@@ -25,12 +25,10 @@ final class FindingWorker: BackgroundWork {
             return
         }
         guard loop.standing?.isUnconfirmed != true else { return }
-        if loop.core.state.logRules >= .v6 {
-            loop.loops.recordsBackupsSince.withLock { $0 = $0 ?? GatewayServer.wall }
-        }
+        loop.loops.recordsBackupsSince.withLock { $0 = $0 ?? GatewayServer.wall }
         // Without monitors and recipients, nothing depends on the findings.
         let isNeeded = !directory.monitors.monitors.isEmpty || directory.findings != FindingBook()
-        guard isNeeded, loop.core.state.logRules >= .v6 else {
+        guard isNeeded else {
             watch = FindingWatch()
             return
         }

@@ -45,8 +45,7 @@ final class HeartbeatWorker: BackgroundWork {
             || AlertingStatus.loggedMonitorProblem(loop.core.state) != nil
         health.reachesNobody = loop.core.state.directory.map(Heartbeat.reachesNobody) ?? false
         let behind: Int = loop.core.state.directory?.microsecondsBehind(at: ClusterClock.now) ?? 0
-        health.isMisdated =
-            behind > ClockError.leastMicroseconds || ClusterStatus.isMisdated(loop.cluster.nodes)
+        health.isMisdated = behind > ClockError.leastMicroseconds
         let book: MonitorBook? = loop.core.state.directory?.monitors
         switch heartbeat?.advance(health, monitors: book, now: now) ?? .wait {
         case .wait: break

@@ -139,7 +139,6 @@ final class SinkWorkers: BackgroundWork {
         keep(directory.sinkIDs)
         note(erasedThrough: loop.cluster.erasedThrough, heardAt: loop.core.state.heardAt)
         guard !directory.sinkIDs.isEmpty else { return }
-        desk.rules = loop.core.state.logRules
         for grant in loop.cluster.leaseGrants { desk.receive(grant) }
         desk.advance(directory, at: loop.moment(now))
         nextTurn = desk.deadline

@@ -65,9 +65,7 @@ final class TargetWorker: BackgroundWork {
     private func respond(to test: FinishedTest, _ loop: GatewayServer, now: Instant) {
         let last = loop.core.state.directory?.targets.lastDelivery(to: test.outcome.name)
         let isListed = last != test.earlier && last?.outcome == test.outcome
-        guard isListed || now >= test.deadline || loop.core.state.logRules < .v5 else {
-            return finishedTests.append(test)
-        }
+        guard isListed || now >= test.deadline else { return finishedTests.append(test) }
         guard let connection = loop.connection(test.exchange), case .thread = connection.exchange
         else { return }
         loop.respond(
@@ -159,7 +157,7 @@ final class TargetWorker: BackgroundWork {
     func report(_ outcome: TargetOutcome, _ loop: GatewayServer) { report([outcome], loop) }
 
     func report(_ outcomes: [TargetOutcome], _ loop: GatewayServer) {
-        if loop.core.state.logRules >= .v5 { loop.cluster.report(outcomes.map(MailReport.target)) }
+        loop.cluster.report(outcomes.map(MailReport.target))
     }
 
     /// Sends a test message on a thread of its own, and responds to the request with the outcome.

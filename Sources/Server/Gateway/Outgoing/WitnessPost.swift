@@ -117,13 +117,13 @@ final class WitnessPost: BackgroundWork {
                     exchange: ExchangeID(UInt64(place), of: .witness), now: now)
             }
             let status: WitnessStatus = trackers[place].status
-            if leader.rules.version >= .v4, let size = trackers[place].beginAnchor() {
+            if let size = trackers[place].beginAnchor() {
                 let holder: UInt64 = TreeAnchors.holder(ofWitness: status.name)
                 loop.cluster.fetch(
                     .tree(.anchor(holder: holder, size: size)), from: nil,
                     exchange: ExchangeID(UInt64(place), of: .witness), now: now)
             }
-            guard let size = status.conflictSize, leader.rules.version >= .v4 else { continue }
+            guard let size = status.conflictSize else { continue }
             let report: MailReport = .witnessConflict(
                 witness: status.name.cut(toBytes: MailReport.reasonBytes), size: size)
             if loop.core.state.directory?.isNews(report, at: GatewayServer.wall) ?? false {

@@ -16,36 +16,24 @@ enum AccessParameters {
     }
 
     /// Reads the parameter `reach`: the applications whose events a token or role covers.
-    static func reach(_ parameters: inout ParameterReader, _ state: GatewayState) -> Reach? {
+    static func reach(_ parameters: inout ParameterReader) -> Reach? {
         switch parameters.set[.reach] {
         case .absent: return nil
         case .value: break
         case .text(let range):
             guard !range.isEmpty else { return nil }
             let slug = String(decoding: parameters.set.text[range], as: UTF8.self)
-            if let reach = Reach.allCases.first(where: { $0.slug == slug }) {
-                requireOwners(for: .reach, &parameters, state)
-                return reach
-            }
+            if let reach = Reach.allCases.first(where: { $0.slug == slug }) { return reach }
         }
         parameters.fault(.reach, .unrecognized, "own or all")
         return nil
-    }
-
-    /// Rejects a parameter that needs log rules under which events have owners.
-    static func requireOwners(
-        for name: ParameterName, _ parameters: inout ParameterReader, _ state: GatewayState
-    ) {
-        guard !state.knowsOwners else { return }
-        parameters.fault(name, .notAllowed, "only after `daybook upgrade finish`")
     }
 
     /// Rejects the first of the permissions that no route needs; false if there is one.
     static func requireKnown(
         _ permissions: [String], _ parameters: inout ParameterReader, _ state: GatewayState
     ) -> Bool {
-        guard state.knowsOwners,
-            let unknown = permissions.first(where: { !state.router.permissions.contains($0) })
+        guard let unknown = permissions.first(where: { !state.router.permissions.contains($0) })
         else { return true }
         parameters.fault(.permissions, .unrecognized, "nothing asks for \(unknown)")
         return false

@@ -16,9 +16,7 @@ enum DirectoryScope {
     init(
         of reader: Authority, _ resource: String, _ action: String, _ state: GatewayState
     ) {
-        guard let directory = state.directory, directory.knowsOwners,
-            !reader.coversDirectory(resource, action)
-        else {
+        guard let directory = state.directory, !reader.coversDirectory(resource, action) else {
             self = .cluster
             return
         }

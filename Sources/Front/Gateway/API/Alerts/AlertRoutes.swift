@@ -101,10 +101,6 @@ enum AlertRoutes {
         {
             parameters.fault(.rules, .notAllowed, detail)
         }
-        if let kind = rules.newerKind(than: state.logRules) {
-            parameters.fault(
-                .rules, .notAllowed, "\(kind.slug) targets only after `daybook upgrade finish`")
-        }
         return rules
     }
 }

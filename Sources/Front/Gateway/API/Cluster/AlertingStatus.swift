@@ -11,7 +11,7 @@ package enum AlertingStatus {
     package static func view(_ state: GatewayState, ownProblem: String?) -> AlertingView? {
         guard let directory = state.directory else { return nil }
         var view = AlertingView()
-        if state.logRules >= .v6 { view.notify = FindingAudience(directory).recipients }
+        view.notify = FindingAudience(directory).recipients
         view.isNotifyDefault = directory.findings.notify == nil
         view.heartbeat = state.targetSite.heartbeat
         view.monitorProblem = ownProblem ?? loggedMonitorProblem(state)

@@ -17,7 +17,6 @@ enum BackupRoutes {
             .optional(.uploaded, .flag), .optional(.sameDisk, .flag),
         ], response: .json(schema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireRules(state)
         try request.readBody(bytes)
         let report = try readReport(&request.parameters, bytes, at: request.time.wall)
         let uncounted = uncounted(report, state.directory?.backups)
@@ -37,7 +36,6 @@ enum BackupRoutes {
         parameters: [.required(.destination, text)], options: .destructive, response: .json(schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try ProviderRoutes.requireAdministrator(request)
-        try requireRules(state)
         try request.readBody(bytes)
         let destination = request.parameters.text(.destination) ?? ""
         try request.parameters.validateInDeclaredOrder()
@@ -52,12 +50,6 @@ enum BackupRoutes {
     private static let schema: Schema = .object([
         .required("destination", .text()), .optional("warning", .text()),
     ])
-
-    static func requireRules(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules < .v6 else { return }
-        throw Refusal(
-            unfinishedUpgrade: "The record of backups needs `daybook upgrade finish` first.")
-    }
 
     /// Once a destination was uploaded, only uploaded backups count there. For another one, returns a
     /// report that leaves the book as it is.

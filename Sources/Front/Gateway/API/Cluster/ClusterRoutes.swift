@@ -15,8 +15,7 @@ enum ClusterRoutes {
         permission: nil, options: .servedWithoutLeader, response: .json(.of(ClusterView.self))
     ) { request, _, state, features throws(Refusal) in
         let authority: Authority = request.credential.authority
-        let showsAddresses: Bool =
-            !state.knowsOwners || authority.mayAdminister && authority.permits("members", "index")
+        let showsAddresses: Bool = authority.mayAdminister && authority.permits("members", "index")
         // Whoever may read the retention setting sees all periods there.
         let seesPeriods: Bool = authority.mayAdminister && authority.permits("compactions", "index")
         return .clusterStatus(

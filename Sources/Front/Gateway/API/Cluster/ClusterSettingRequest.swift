@@ -16,7 +16,6 @@ enum ClusterSettingRequest {
         let words = reader.texts(.notify, bytes, limit: MonitorLimits.targets)
         if let isOn = reader.flag(.watchBackups) {
             if words == nil, reader.set[.recordReads] == .absent {
-                try BackupRoutes.requireRules(state)
                 try reader.validateInDeclaredOrder()
                 return (.backup(.watch(isOn)), [:])
             }
@@ -35,10 +34,6 @@ enum ClusterSettingRequest {
             let isOn = reader.flag(.recordReads) ?? false
             try reader.validateInDeclaredOrder()
             return (.recordReads(isOn), ["record_reads": isOn])
-        }
-        guard state.logRules >= .v6 else {
-            throw Refusal(
-                unfinishedUpgrade: "The setting notify needs `daybook upgrade finish` first.")
         }
         let chosen: [String]? =
             words == ["default"] ? nil : words == ["none"] ? [] : recipients(words, &reader, state)

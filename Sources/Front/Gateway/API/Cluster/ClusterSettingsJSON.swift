@@ -12,7 +12,7 @@ package enum ClusterSettingsJSON {
     /// The settings as the directory has them now.
     package static func response(_ state: GatewayState) -> Response {
         var object: JSONObject = ["record_reads": state.recordsReads]
-        if state.logRules >= .v6, let directory = state.directory {
+        if let directory = state.directory {
             object += [
                 "notify": FindingAudience(directory).recipients,
                 "notify_is_default": directory.findings.notify == nil,

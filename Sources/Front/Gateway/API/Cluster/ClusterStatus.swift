@@ -37,6 +37,7 @@ package enum ClusterStatus {
             view.mail = MailJSON.view(mail, due: due, monitors: monitors?.monitors ?? [])
         }
         if let access {
+            // The status is also served before an old log is raised, when no user has a standing yet.
             if access.knowsOwners { addAccess(access, targets, at: time, to: &view) }
             if var summary = view.access, let rules = ClusterTopology(nodes).leader?.rules.version {
                 AccessStatus.addWithdrawals(access, rules: rules, to: &summary)
@@ -91,11 +92,6 @@ package enum ClusterStatus {
         let voters = leader.members.filter { $0.role == .voter }.map(\.id)
         let low = statuses.count { $0.storage.disk.isLow && voters.contains($0.node) }
         return leader.storage.disk.isLow || low > (voters.count - 1) / 2
-    }
-
-    package static func isMisdated(_ nodes: [ClusterClient.Node]) -> Bool {
-        guard let leader = ClusterTopology(nodes).leader else { return false }
-        return leader.rules.version.delaysWaits(whileAhead: (leader.logAhead ?? 0) / 1_000)
     }
 
     /// Adds the members that only the cluster's administrators see.

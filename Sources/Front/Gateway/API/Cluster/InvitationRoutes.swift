@@ -24,9 +24,6 @@ enum InvitationRoutes {
         options: .destructive, response: .json(InvitationJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try ProviderRoutes.requireAdministrator(request)
-        guard state.logRules >= .v6 else {
-            throw Refusal(unfinishedUpgrade: "Invitations need `daybook upgrade finish` first.")
-        }
         try request.readBody(bytes)
         let node = try NodeParameters.node(in: request.parameters.set, bytes)
         let digest = readHex(.digest, &request.parameters) ?? []

@@ -46,11 +46,6 @@ enum RecoveryRoutes {
         try ProviderRoutes.requireAdministrator(request)
         try request.readBody(bytes)
         let batch = try readMarks(&request.parameters, bytes)
-        guard state.logRules.erasesByMark else {
-            throw Refusal(
-                unfinishedUpgrade: "Closing erased unique_ids needs `daybook upgrade finish` first."
-            )
-        }
         return .command(
             request.command(
                 .eraseBatch(batch), auditedAs: "audit_events_fmp/erase", subject: "",

@@ -7,7 +7,7 @@ import Records
 /// column files. The console and the command line show its message while a report waits.
 struct SlowReports {
     /// Why the files will not all be written unless somebody acts.
-    private enum Obstacle: String { case upgrade, room, repair }
+    private enum Obstacle: String { case room, repair }
 
     private static let defaultSegmentBytes: UInt64 = 16 * 1_024 * 1_024
 
@@ -24,7 +24,6 @@ struct SlowReports {
     }
 
     private static func obstacle(of leader: NodeStatus, missing: UInt32) -> Obstacle? {
-        if leader.rules.version < .v4 { return .upgrade }
         let disk: DiskSpace = leader.storage.disk
         // `ColumnSchedule` needs twice the sum of the watermark and a segment. No status has the
         // size of a segment. The watermark is that of ten, unless a fifth of the disk is less.
@@ -42,9 +41,6 @@ struct SlowReports {
         let work: String = "prepare events for counting (\(percent)% done)"
         return switch obstacle {
         case nil: "Reports are slow while Daybook prepares events for counting (\(percent)% done)."
-        case .upgrade:
-            "Reports are slow: Daybook cannot \(work) until an administrator runs "
-                + "`daybook upgrade finish`."
         case .room: "Reports are slow: Daybook is short of disk space to \(work)."
         case .repair:
             "Reports are slow: Daybook needs damaged files repaired to \(work). "

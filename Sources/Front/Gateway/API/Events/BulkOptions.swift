@@ -13,8 +13,6 @@ package struct BulkOptions: Equatable, Sendable {
     package var suppressesAlerts: Bool = false
     /// Whether the events get a `RecoveredMark`.
     private(set) var areRecovered: Bool = false
-    /// Whether receipts say if their revision is not current, or compacted.
-    private var marksReceipts: Bool = false
 
     private static let corrections: [(word: String, value: TimeCorrection)] = [
         ("date_order", .dateOrder), ("time_zone", .timeZone), ("both", [.dateOrder, .timeZone]),
@@ -46,7 +44,6 @@ package struct BulkOptions: Equatable, Sendable {
     init(_ request: borrowing Request, _ state: GatewayState) throws(Refusal) {
         var faults: [ParameterFault] = []
         arrival = request.time.wall
-        marksReceipts = state.logRules >= .v6
         if let slug = request.query.word("date_order") {
             dateOrder = TimeConventions.DateOrder.allCases.first { $0.slug == slug }
             if dateOrder == nil {
@@ -76,10 +73,6 @@ package struct BulkOptions: Equatable, Sendable {
                 unfinishedUpgrade: "Recovered revisions need `daybook upgrade finish` first.")
         }
         guard suppressesAlerts else { return }
-        guard state.logRules >= .v4 else {
-            throw Refusal(
-                unfinishedUpgrade: "Events without alerts need `daybook upgrade finish` first.")
-        }
         try Authorization.authorize(request.credential.authority, Authorization.suppressAlerts)
     }
 
@@ -90,7 +83,7 @@ package struct BulkOptions: Equatable, Sendable {
         if let timeZone { headers.append(("Daybook-Time-Zone", timeZone)) }
         if !correction.isEmpty { headers.append(("Daybook-Corrects", "true")) }
         if suppressesAlerts { headers.append(("Daybook-Alerts", "false")) }
-        if marksReceipts { headers.append(("Daybook-Receipts", "current")) }
+        headers.append(("Daybook-Receipts", "current"))
         return headers
     }
 }

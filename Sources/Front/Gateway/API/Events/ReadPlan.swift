@@ -62,12 +62,9 @@ package struct ReadPlan: Sendable {
         _ request: Request, of uniqueID: [UInt8], revision: Revision?, history: Bool,
         stale: Bool = false, after: Sequence? = nil, _ state: GatewayState
     ) throws(Refusal) {
-        let isOfHistory: Bool =
-            history && (state.knowsOwners || request.route.surface == .compatible)
-        var access = try EventAccess(
-            request.credential, to: isOfHistory ? .history : .read, state)
+        var access = try EventAccess(request.credential, to: history ? .history : .read, state)
         var refusal: Refusal?
-        if revision != nil, state.knowsOwners {
+        if revision != nil {
             do throws(Refusal) {
                 access = try EventAccess(request.credential, to: .history, state)
             } catch {

@@ -45,10 +45,8 @@ enum ExportRoutes {
         let mayWait: Bool = PreferredWait.seconds(request.head, bytes) ?? 0 > 0
         let plan: RequestPlan =
             export.isTar
-            ? .readLog(PeriodPlan(export.replay, origin, rules: state.logRules, mayWait: mayWait))
+            ? .readLog(PeriodPlan(export.replay, origin, mayWait: mayWait))
             : export.replay.plan(asOf: export.asOf)
-        // Older log rules have no records of exports.
-        guard state.knowsOwners else { return plan }
         let id: Identifier = request.entropy().request
         return .command(
             ReadAudit.command(

@@ -12,7 +12,7 @@ package struct PeriodPlan: BufferedReader {
     /// The first events that were recorded in the period and behind it, once they are known.
     private var begin: Sequence?
     private var end: Sequence?
-    private var ends: RunEnds
+    private var ends: RunEnds = .init()
     private var horizon: ExpiryHorizon?
     /// Whether the time that the client gave for `awaited` is spent.
     private var hasWaited = false
@@ -28,9 +28,8 @@ package struct PeriodPlan: BufferedReader {
     /// The last event before the export began, once it has waited for that to be signed.
     private var newest: Sequence?
 
-    init(_ replay: ReplayPlan, _ origin: ProofArchive.Origin, rules: LogRules, mayWait: Bool) {
+    init(_ replay: ReplayPlan, _ origin: ProofArchive.Origin, mayWait: Bool) {
         self.mayWait = mayWait
-        ends = RunEnds(mayBePruned: rules >= .v4)
         self.replay = replay
         self.origin = origin
     }
@@ -75,7 +74,6 @@ package struct PeriodPlan: BufferedReader {
             return [wait(otherwise: state.refuse(error, on: .native, requestID: context.requestID))]
         }
         if let ready { return [start(ready)] }
-        if let refusal = refusal(under: state.logRules) { throw refusal }
         return [nextRead.map { .ask(.linearizable, .slice($0)) } ?? .fetch(.tree(question))]
     }
 
@@ -95,7 +93,7 @@ package struct PeriodPlan: BufferedReader {
     ) -> ExchangeAction {
         var (plan, search): (ReplayPlan, UnsignedSearch) = (plan, search)
         unchecked = nil
-        switch search.take(slice, isRecorded: state.knowsOwners) {
+        switch search.take(slice) {
         case .unfinished:
             unchecked = (plan, search)
             return .ask(.linearizable, .slice(search.nextRead))
@@ -119,15 +117,6 @@ package struct PeriodPlan: BufferedReader {
         return hasWaited
             ? .respond(response)
             : .awaitSignature(of: awaited, then: .readLog(resumed), otherwise: response)
-    }
-
-    /// Why a log of these rules cannot give the export; nil if it can.
-    package func refusal(under rules: LogRules) -> Refusal? {
-        guard isComplete, rules < .v4 else { return nil }
-        let detail: String =
-            "this log does not record removals yet: upgrade every server, then run "
-            + "`daybook upgrade finish`"
-        return Refusal.judging([ParameterFault("complete", .notAllowed, detail)])
     }
 
     /// To be read next; nil when `question` is next.

@@ -11,10 +11,7 @@ struct RunEnds: Sendable {
         case done
     }
 
-    private var stage: Stage
-
-    /// `mayBePruned`: false for a log whose rules know no expiry.
-    init(mayBePruned: Bool) { stage = mayBePruned ? .first(until: nil) : .done }
+    private var stage: Stage = .first(until: nil)
 
     /// The next read for the run `from..<until`; nil once both ends are known.
     func nextRead(from: Sequence, until: Sequence?) -> SliceRequest? {

@@ -18,12 +18,11 @@ struct UnsignedSearch: Sendable {
         nextRead.matchLimit = 1
     }
 
-    /// Takes the response to `nextRead`. `isRecorded`: the export has put its own record into the
-    /// log, so the log's last event is no older than the export.
-    mutating func take(_ slice: Slice, isRecorded: Bool) -> Result {
+    /// Takes the response to `nextRead`. The export has put its own record into the log, so the
+    /// log's last event is no older than the export.
+    mutating func take(_ slice: Slice) -> Result {
         let end: Sequence = slice.head.end
-        let until: Sequence =
-            nextRead.until ?? (isRecorded && end > .zero ? end.advanced(by: -1) : end)
+        let until: Sequence = nextRead.until ?? (end > .zero ? end.advanced(by: -1) : end)
         if let match = slice.places.first, match.sequence < until {
             return .found(through: until.advanced(by: -1))
         }

@@ -22,7 +22,8 @@ enum MailServerRoutes {
         permission: permission, body: .parameters, parameters: MailServerRequest.parameters,
         options: .destructive, response: .json(MailServerResponse.schema), extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireChangeable(request, state)
+        // The permission is not enough: whoever names the server reads the mail of all applications.
+        try ProviderRoutes.requireAdministrator(request)
         try request.readBody(bytes)
         let asked = try MailServerRequest(
             &request.parameters, replacing: state.directory?.mailServer)
@@ -43,7 +44,7 @@ enum MailServerRoutes {
         [.delete], "/v1/mail", summary: "Remove the stored mail server", permission: permission,
         options: .destructive, response: .json(MailServerResponse.schema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireChangeable(request, state)
+        try ProviderRoutes.requireAdministrator(request)
         return .command(
             request.command(
                 .directory(.setMailServer(nil)), auditedAs: "mail/delete", subject: "", bytes,
@@ -72,15 +73,6 @@ enum MailServerRoutes {
     }
 
     private static let permission: Route.Permission = ("cluster", "settings")
-
-    /// The permission is not enough: whoever names the server reads the mail of all applications.
-    private static func requireChangeable(_ request: Request, _ state: GatewayState) throws(Refusal)
-    {
-        try ProviderRoutes.requireAdministrator(request)
-        guard state.logRules < .v6 else { return }
-        throw Refusal(
-            unfinishedUpgrade: "Stored mail settings need `daybook upgrade finish` first.")
-    }
 }
 
 /// A request that needs the gateway's mail settings as they are when it is carried out.

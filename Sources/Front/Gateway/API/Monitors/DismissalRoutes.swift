@@ -15,7 +15,6 @@ enum DismissalRoutes {
         let key: ScriptKey
         let hostName: [UInt8]?
         let access: EventAccess
-        let rules: LogRules
 
         var mark: UInt64 { key.mark(host: hostName) }
 
@@ -37,9 +36,7 @@ enum DismissalRoutes {
         {
             var dismissal = Dismissal(script: mark, problem: problem, through: run)
             dismissal.isPastOnly = isPastOnly
-            if rules >= .v5 {
-                dismissal.application = String(decoding: key.application, as: UTF8.self)
-            }
+            dismissal.application = String(decoding: key.application, as: UTF8.self)
             return .dismiss(dismissal)
         }
     }
@@ -63,11 +60,6 @@ enum DismissalRoutes {
             request.parameters.fault(.pastOnly, .notAllowed, "/v1/scripts/retire ends a watch")
         }
         let sequence: Sequence = try newestRun(&request.parameters, bytes)
-        guard !isPastOnly || state.logRules >= .v6 else {
-            throw Refusal(
-                unfinishedUpgrade:
-                    "Dismissing a missed run needs `daybook upgrade finish` first.")
-        }
         if let check = PositionCheck.plan(
             for: sequence.advanced(by: 1), parameter: "sequence", state)
         {
@@ -150,7 +142,6 @@ enum DismissalRoutes {
     private static func subject(
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> Subject {
-        try MonitorRoutes.requireMonitors(state)
         let caller = try request.reach(state)
         let access = try EventAccess(request.credential, to: .index, state)
         try request.readBody(bytes)
@@ -162,7 +153,7 @@ enum DismissalRoutes {
         let hostName: [UInt8]? = request.parameters.text(.hostName).map { Array($0.utf8) }
         try request.parameters.validate()
         try caller.require(.dismissal(application: application))
-        return Subject(key: key, hostName: hostName, access: access, rules: state.logRules)
+        return Subject(key: key, hostName: hostName, access: access)
     }
 
     private static func problem(_ parameters: inout ParameterReader) throws(Refusal)

@@ -20,7 +20,6 @@ enum IncidentRoutes {
             .sequence("before", "only those with a smaller id: `next` of the previous page"),
         ], response: .json(IncidentPage.schema)
     ) { request, _, state, _ throws(Refusal) in
-        try MonitorRoutes.requireMonitors(state)
         let caller = try request.reach(state)
         let book = state.directory?.monitors ?? MonitorBook()
         guard let page = try page(request.query, book, for: caller) else {

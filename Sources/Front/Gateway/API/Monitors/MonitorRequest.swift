@@ -36,7 +36,6 @@ enum MonitorRequest {
         replacing old: MonitorDefinition?, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> MonitorDefinition {
-        try MonitorRoutes.requireMonitors(state)
         let caller = try request.reach(state)
         try request.readBody(bytes)
         var members = MonitorMembers(
@@ -275,10 +274,6 @@ enum MonitorRequest {
         if let detail = state.targetSite.misspelling(
             among: delivery.targets, stored: stored, state.directory)
         {
-            members.reader.fault(.targets, .notAllowed, detail)
-        }
-        if let kind = ChatTarget.newerKind(among: delivery.targets, than: state.logRules) {
-            let detail = "\(kind.slug) targets only after `daybook upgrade finish`"
             members.reader.fault(.targets, .notAllowed, detail)
         }
         delivery.sender = members.text(.from) ?? delivery.sender

@@ -31,7 +31,6 @@ enum MonitorRoutes {
         [.get, .head], "/v1/monitors", summary: "List the monitors",
         permission: ("monitors", "index"), response: .json(MonitorJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
-        try requireMonitors(state)
         let caller = try request.reach(state)
         return .respond(.json(MonitorJSON(at: request.time.wall, state).list(for: caller)))
     }
@@ -49,7 +48,6 @@ enum MonitorRoutes {
         permission: ("monitors", "delete"), query: [name], options: .destructive,
         response: .json(SubscriptionResponse.deletedSchema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireMonitors(state)
         let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
         guard ChatTarget.isName(name) else { return .respond(MonitorResponse.notFound(request.id)) }
         return .command(
@@ -86,8 +84,7 @@ enum MonitorRoutes {
                 return request.problem(409, "no-targets", "This monitor has no targets to notify.")
             }
             var faults: [ParameterFault] = []
-            // Earlier rules keep no results of deliveries.
-            let waits = request.query.flag("wait", &faults) && state.logRules >= .v5
+            let waits = request.query.flag("wait", &faults)
             guard faults.isEmpty else { throw Refusal.judging(faults) }
             return .command(
                 request.command(
@@ -128,14 +125,6 @@ enum MonitorRoutes {
 
     // MARK: What the routes share
 
-    /// Refuses before rules 4, which have the commands for monitors and dismissals.
-    static func requireMonitors(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules < .v4 else { return }
-        throw Refusal(
-            unfinishedUpgrade:
-                "Monitors, incidents and dismissals need `daybook upgrade finish` first.")
-    }
-
     static let name: NativeParameter = .path("name", of: .monitor, "the monitor's name")
 
     typealias MonitorHandler =
@@ -145,7 +134,6 @@ enum MonitorRoutes {
     /// Calls `handler` with the monitor that the path names, or responds with 404.
     static func withMonitor(_ handler: @escaping MonitorHandler) -> Route.Handler {
         { request, bytes, state, _ throws(Refusal) in
-            try requireMonitors(state)
             let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.monitors.monitor(named: name) else {
                 return .respond(MonitorResponse.notFound(request.id))

@@ -46,7 +46,6 @@ enum MuteRoutes {
         query: [MonitorRoutes.name], body: .parameters, parameters: [.required(.id, .integer)],
         response: .json(MonitorJSON.schema),
         handler: MonitorRoutes.withMonitor { row, request, bytes, state throws(Refusal) in
-            try requireQuietTimes(state)
             try request.readBody(bytes)
             let id = request.parameters.number(.id, in: 1...Int64.max, bytes)
             try request.parameters.validate()
@@ -58,17 +57,11 @@ enum MuteRoutes {
                 auditedAs: "monitors/unmute", &request, bytes)
         })
 
-    private static func requireQuietTimes(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules < .v5 else { return }
-        throw Refusal(unfinishedUpgrade: "Quiet times need `daybook upgrade finish` first.")
-    }
-
     /// Warns of names that no run has, if the caller may search for runs.
     private static func add(
         _ quiet: QuietTime, to row: MonitorRow, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
-        try requireQuietTimes(state)
         let length = QuietTimeRequest.lengthWarning(of: quiet, now: request.time.wall)
         let names = [
             quiet.scriptName.isEmpty ? "" : " of the script \"\(quiet.scriptName)\"",

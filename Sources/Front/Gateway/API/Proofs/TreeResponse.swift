@@ -52,10 +52,7 @@ enum TreeResponse {
         switch fetched?.outcome {
         case .found: .json(["anchored": true])
         case .absent:
-            .problem(
-                404, "not-in-tree",
-                "The log has fewer events, or needs `daybook upgrade finish` to keep anchors.",
-                requestID)
+            .problem(404, "not-in-tree", "The log has fewer events.", requestID)
         case .damaged, nil:
             state.refuse(
                 Refusal(.notReady, "No leader has recorded the anchor. Try again."), on: .native,

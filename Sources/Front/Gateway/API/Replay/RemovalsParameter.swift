@@ -20,12 +20,6 @@ enum RemovalsParameter {
         .optional("restart", .object([.required("reason", .text())])),
     ])
 
-    static func requireRules(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules >= .v6 else {
-            throw Refusal(unfinishedUpgrade: "Removals need `daybook upgrade finish` first.")
-        }
-    }
-
     /// Refuses a replay that cannot have the rows, or whose position may be from before a restore.
     static func validate(
         _ plan: ReplayPlan, _ request: Request, _ bytes: Span<UInt8>, _ state: GatewayState
@@ -36,7 +30,6 @@ enum RemovalsParameter {
         }
         if plan.stale { throw notAllowed("not together with stale") }
         if request.query.word("purpose") != nil { throw notAllowed("not together with purpose") }
-        try requireRules(state)
         let namesLog = request.head.value("daybook-log", in: bytes)?.isEmpty == false
         // A position that was found by its time is from this log.
         if plan.slice.from > .zero, !namesLog, request.memo.start == nil,

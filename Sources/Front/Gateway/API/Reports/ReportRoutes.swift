@@ -77,7 +77,7 @@ enum ReportRoutes {
         }
         let access = try EventAccess(
             request.credential, to: .replay(.auditEvents), state)
-        if state.knowsOwners, access.reach.auditEvents != .all {
+        if access.reach.auditEvents != .all {
             throw Refusal(
                 .permissionDenied, "This counts all events: events/replay must reach all of them.")
         }

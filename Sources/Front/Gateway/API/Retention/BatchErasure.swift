@@ -30,10 +30,6 @@ enum BatchErasure {
         let uniqueIDs: [[UInt8]] = readIDs(&request.parameters, bytes)
         let reason: String = request.parameters.text(.reason) ?? ""
         try request.parameters.validate()
-        guard state.logRules >= .v4 else {
-            let detail: String = "only after `daybook upgrade finish`; until then use /v1/erasures"
-            throw Refusal.judging([ParameterFault("unique_ids", .notAllowed, detail)])
-        }
         return .command(
             request.command(
                 .eraseBatch(ErasureBatch(uniqueIDs: uniqueIDs, reason: reason)),

@@ -70,7 +70,6 @@ enum CaseHoldRoutes {
         response: .json(RetentionJSON.heldSchema(false))
     ) { request, bytes, state, _ throws(Refusal) in
         let name: [UInt8] = try readName(request, bytes)
-        try requireRules(state)
         return .command(
             request.command(
                 .removeCaseHold(name: name), auditedAs: "case_holds/delete",
@@ -98,20 +97,9 @@ enum CaseHoldRoutes {
         let times = state.times(of: owner ?? callerApplication)
         let started = readPeriod(.since, .before, times, &parameters)
         try parameters.validate()
-        try requireRules(state)
         let scope = HoldScope(
             application: application, scriptName: script, recordedSince: recorded.start,
             recordedUntil: recorded.end, startedSince: started.start, startedBefore: started.end)
-        if scope.hasStartTimes, state.logRules < .v6 {
-            let detail = "holds by start time only after `daybook upgrade finish`"
-            throw Refusal.judging([
-                ParameterFault(started.start == nil ? "before" : "since", .notAllowed, detail)
-            ])
-        }
-        guard state.logRules >= scope.rules else {
-            let detail = "\(Limits.shortStringBytes) bytes at most before `daybook upgrade finish`"
-            throw Refusal.judging([ParameterFault("script_name", .tooLong, detail)])
-        }
         return CaseHold(name: Array(name.utf8), scope: scope, reason: reason)
     }
 
@@ -153,11 +141,5 @@ enum CaseHoldRoutes {
             throw Refusal.judging([ParameterFault("name", .notAllowed, detail)])
         }
         return name
-    }
-
-    private static func requireRules(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules < .v4 else { return }
-        let detail: String = "holds for a case only after `daybook upgrade finish`"
-        throw Refusal.judging([ParameterFault("name", .notAllowed, detail)])
     }
 }

@@ -60,7 +60,7 @@ struct CompactionList: BufferedReader {
             var list = CompactionListView()
             (list.runs, list.next) = (runs, next)
             list.expiredThrough = horizon?.recordedThrough
-            // The status has the newest run before its end is recorded, and under older rules.
+            // The status has the newest run before its end is recorded.
             if let newest = status.compaction?.run, status.serves,
                 let offset = runs.firstIndex(where: { $0.startedAt == newest.startedAt })
             {

@@ -17,16 +17,8 @@ struct CompactionRequest {
     init(
         _ parameters: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) {
-        let rules = state.logRules
         policy = Self.policy(&parameters)
         let order = CompactionOrder(byHand: policy) ?? Self.order(policy, &parameters)
-        if order?.policy == .expire, rules < .v4 {
-            parameters.fault(.policy, .notAllowed, "expire only after `daybook upgrade finish`")
-        }
-        if order?.policy == .dropDamaged, rules < .v5 {
-            parameters.fault(
-                .policy, .notAllowed, "drop-damaged only after `daybook upgrade finish`")
-        }
         isDryRun = parameters.flag(.dryRun) ?? false
         if let order { Self.requireRules(for: order, isPreview: isDryRun, &parameters, state) }
         from = Self.from(&parameters, bytes)

@@ -53,11 +53,6 @@ struct CompactionWarnings {
         where rows == nil {
             uncounted.append("\(kind) could not be listed, so it is not known what they would lose")
         }
-        if !state.logRules.previewsReaderLosses, !readers.all.isEmpty {
-            uncounted.append(
-                "what sinks and subscriptions would lose is not known before `daybook upgrade finish`"
-            )
-        }
     }
 
     func response(_ status: ClusterView) -> Response {

@@ -28,14 +28,11 @@ struct ListedReaders {
     static func preview(
         _ order: CompactionOrder, from: UInt64, _ request: Request, _ state: GatewayState
     ) -> RequestPlan {
-        var scopes: [ReaderScope]?
-        if state.logRules.previewsReaderLosses {
-            // A run that has to wait for the upgrade costs no reader anything.
-            let rows = state.needsUpgrade(for: order) ? [] : ListedReaders(request, state).all
-            scopes = ReaderScope.losses(of: rows) { SubscriptionFilter.revisions(of: $0, state) }
-            if request.reachesAll(("monitors", "index"), state) {
-                scopes? += incidentScopes(state.directory?.monitors.incidents.open ?? [])
-            }
+        // A run that has to wait for the upgrade costs no reader anything.
+        let rows = state.needsUpgrade(for: order) ? [] : ListedReaders(request, state).all
+        var scopes = ReaderScope.losses(of: rows) { SubscriptionFilter.revisions(of: $0, state) }
+        if request.reachesAll(("monitors", "index"), state) {
+            scopes += incidentScopes(state.directory?.monitors.incidents.open ?? [])
         }
         return .cluster(
             .estimate(order, from: from, readers: scopes), author: request.credential.id)

@@ -12,8 +12,6 @@ package struct QuotePage: Sendable {
         let name: String
         var application: String = ""
         var sequence: Sequence?
-        /// Whether only the log's older rules keep it.
-        var awaitsUpgrade: Bool = false
         /// Whether it stays only because it quotes too little of a query.
         var isSpared: Bool = false
         var quietTime: UInt64?
@@ -22,7 +20,6 @@ package struct QuotePage: Sendable {
             [
                 "kind": kind, "name": name, "application": application.isEmpty ? nil : application,
                 "sequence": sequence?.value,
-                "awaits_upgrade": awaitsUpgrade ? true : nil,
                 "spared": isSpared ? true : nil, "quiet_time": quietTime,
             ]
         }
@@ -43,10 +40,6 @@ package struct QuotePage: Sendable {
     private var remaining: [Holder] = []
     /// Where the next page begins; nil after the last.
     private(set) var next: Sequence?
-    /// Whether the log's rules allow erasing records.
-    let canErase: Bool
-
-    init(canErase: Bool) { self.canErase = canErase }
 
     /// Takes the rows that fit into one order.
     mutating func take(
@@ -63,11 +56,11 @@ package struct QuotePage: Sendable {
                 $0.name == record.subject && RFC3339.text($0.createdAt) == record.recordedAt
             }
             if isLive { continue }
-            guard record.isErasable, canErase else {
+            guard record.isErasable else {
                 remaining.append(
                     Holder(
                         kind: "record", name: record.action, sequence: record.sequence,
-                        awaitsUpgrade: record.isErasable, isSpared: record.isSpared))
+                        isSpared: record.isSpared))
                 continue
             }
             guard byteCount < RecordErasure.summaryBytes, erasable.count < RecordErasure.limit
@@ -112,7 +105,7 @@ package struct QuotePage: Sendable {
         }
         for found in (settled + named).sorted(by: { $0.id < $1.id })
         where text.isFound(in: Array(found.text.utf8)) {
-            if canErase, notifications.count < RecordErasure.limit, text.selects([found.text]) {
+            if notifications.count < RecordErasure.limit, text.selects([found.text]) {
                 notifications.append(found.id)
             } else {
                 remaining.append(Holder(kind: "notification", name: "\(found.id)"))
@@ -161,7 +154,7 @@ package struct QuotePage: Sendable {
     /// `erased`: how many records the leader erased; nil in a dry run.
     func json(erased: UInt64?, logIndex: LogIndex) -> JSONObject {
         [
-            "dry_run": erased == nil, "can_erase": canErase,
+            "dry_run": erased == nil, "can_erase": true,
             "records": erasable.map { RawJSON($0.summary) }, "erased": erased ?? 0,
             "notifications": notifications.count, "remaining": remaining.map(\.json),
             "log_index": logIndex > .zero ? logIndex.value : nil, "next": next?.value,

@@ -21,7 +21,7 @@ package struct QuoteSearch: BufferedReader {
     init(_ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState) throws(Refusal) {
         access = try EventAccess(request.credential, to: .replay(.administration), state)
         let eraseReach: Reach? = request.credential.authority.reach("audit_events_fmp", "erase")
-        guard access.reach.administration == .all, !state.knowsOwners || eraseReach == .all else {
+        guard access.reach.administration == .all, eraseReach == .all else {
             throw Refusal(
                 .permissionDenied,
                 "This needs audit_events_fmp/erase and administration/replay for all applications.")
@@ -99,7 +99,7 @@ package struct QuoteSearch: BufferedReader {
     /// has a command, which also takes the text out of earlier commands and state tables.
     package func plan(after slice: Slice, _ state: GatewayState) -> RequestPlan {
         let page: QuotePage = page(of: slice, state)
-        guard let reason, page.canErase, page.next == nil || !page.erasable.isEmpty else {
+        guard let reason, page.next == nil || !page.erasable.isEmpty else {
             return .respond(.json(page.json(erased: self.reason == nil ? nil : 0, logIndex: .zero)))
         }
         let order = RecordErasure(
@@ -120,7 +120,7 @@ package struct QuoteSearch: BufferedReader {
         let applications: Set<String> = Set((state.directory?.applications ?? []).map(\.slug))
         let live: [QuotePage.Watcher] =
             state.directory.map { watchers(in: $0, applications) } ?? []
-        var page = QuotePage(canErase: state.logRules >= .v4)
+        var page = QuotePage()
         page.take(slice, text, live: live, applications: applications)
         if page.next == nil, let directory = state.directory {
             let authority: Authority = access.credential.authority

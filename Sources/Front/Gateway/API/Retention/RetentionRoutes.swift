@@ -44,10 +44,6 @@ enum RetentionRoutes {
         [.post], "/v1/compactions/stop", summary: "Stop the compaction that is under way",
         permission: ("compactions", "create"), response: .json(.of(CompactionView.Run.self))
     ) { request, bytes, state, _ throws(Refusal) in
-        guard state.logRules.recordsRunEnds else {
-            throw Refusal(
-                unfinishedUpgrade: "Stopping a compaction needs `daybook upgrade finish` first.")
-        }
         // The leader sends its status before its reply.
         let result = RequestPlan.withStatus(showsAddresses: false) {
             .json(($0.compaction?.run ?? CompactionView.Run()).json)

@@ -22,7 +22,6 @@ enum RetentionSettingRoutes {
         response: .json(.either([CommandResponse.changedSchema, RetentionJSON.estimateSchema]))
     ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
-        try requireRules(state)
         let asked = try RetentionSettingRequest(
             &request.parameters, bytes, state)
         guard asked.isConfirmed else {
@@ -40,15 +39,7 @@ enum RetentionSettingRoutes {
         permission: ("compactions", "create"), options: .destructive,
         response: .json(CommandResponse.changedSchema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireRules(state)
-        return .command(
+        .command(
             request.command(.setRetention(nil), auditedAs: "retention/clear", subject: "", bytes))
-    }
-
-    private static func requireRules(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules < .v4 else { return }
-        let detail: String =
-            "a retention setting only after `daybook upgrade finish`; until then use --compact-every"
-        throw Refusal.judging([ParameterFault("policy", .notAllowed, detail)])
     }
 }

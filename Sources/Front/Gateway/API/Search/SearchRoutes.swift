@@ -85,14 +85,13 @@ enum SearchRoutes {
         }
     }
 
-    /// The key that signs cursors. nil if the reader may see the history of all that it finds, or if
-    /// gateways without signed cursors may still be serving.
+    /// The key that signs cursors. nil if the reader may see the history of all that it finds.
     ///
     /// It is the hash of the secret of the cluster's first token: every gateway has it, also after that
     /// token is revoked, and no route shows it.
     private static func cursorKey(for credential: Credential, _ state: GatewayState) -> [UInt8]? {
         let history: Reach? = credential.authority.reach("audit_events_fmp", "history")
-        guard state.logRules >= .v4, history != .all,
+        guard history != .all,
             history != credential.authority.reach("audit_events_fmp", "index")
         else { return nil }
         return state.directory?.firstToken?.secretDigest

@@ -25,12 +25,4 @@ struct SinkChangeRequest {
                 .directory(change), auditedAs: action, subject: name, details: details, bytes,
                 then: .subscription(name, of: Sink.application, hint: hint)))
     }
-
-    /// Refuses before rules 4, which have the commands for a sink's history.
-    static func requireHistories(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules < .v4 else { return }
-        throw Refusal(
-            unfinishedUpgrade: "Updating or rewinding a sink, and the list of skipped events, need "
-                + "`daybook upgrade finish` first.")
-    }
 }

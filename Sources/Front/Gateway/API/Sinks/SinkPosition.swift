@@ -17,7 +17,6 @@ enum SinkPosition {
             return SinkChangeRequest(.pauseSink(row.id, false), auditedAs: "sinks/resume")
                 .plan(for: row.name, &request, bytes)
         }
-        try SinkChangeRequest.requireHistories(state)
         if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
         if from > row.position, row.sink?.history.isFull ?? false {
             let detail: String = "the list of skipped events is full: resend or dismiss them first"
@@ -34,7 +33,6 @@ enum SinkPosition {
         _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
-        try SinkChangeRequest.requireHistories(state)
         let sequences: Range<Sequence> = try requestedRange(request.query)
         let skipped: [SkippedRange] = row.sink?.history.skipped ?? []
         let details: JSONObject = details(of: skipped.filter { $0.sequences.overlaps(sequences) })
@@ -48,7 +46,6 @@ enum SinkPosition {
         _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
-        try SinkChangeRequest.requireHistories(state)
         let requested: Range<Sequence> = try requestedRange(request.query)
         let from: Sequence = requested.lowerBound
         // Events that are skipped while the command is on its way are not dismissed unseen.

@@ -14,15 +14,13 @@ enum SinkRoutes {
         permission: ("sinks", "create"), body: .parameters,
         parameters: createParameters, response: .json(SinkJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireOwners(state)
-        return try SinkSettings.create(&request, bytes, state)
+        try SinkSettings.create(&request, bytes, state)
     }
 
     static let index: Route = .init(
         [.get, .head], "/v1/sinks", summary: "List the sinks and how far each is behind",
         permission: ("sinks", "index"), response: .json(SinkJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
-        try requireOwners(state)
         let sinks: [SubscriptionRow] = state.directory?.sinks ?? []
         let now = request.time.wall
         return .readLog(
@@ -67,9 +65,8 @@ enum SinkRoutes {
         [.get, .head], "/v1/sinks/{name}/skipped",
         summary: "List the events that a sink has skipped",
         permission: ("sinks", "index"), query: [name], response: .json(SkippedEventsJSON.schema),
-        handler: withSink { row, _, _, state throws(Refusal) in
-            try SinkChangeRequest.requireHistories(state)
-            return .respond(.json(SkippedEventsJSON.list(row.sink?.history.skipped ?? [])))
+        handler: withSink { row, _, _, _ throws(Refusal) in
+            .respond(.json(SkippedEventsJSON.list(row.sink?.history.skipped ?? [])))
         })
 
     static let dismissSkipped: Route = .init(
@@ -110,18 +107,11 @@ enum SinkRoutes {
     /// Calls `handler` with the sink that the path names, or responds with 404.
     private static func withSink(_ handler: @escaping SinkHandler) -> Route.Handler {
         { request, bytes, state, _ throws(Refusal) in
-            try requireOwners(state)
             let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.sink(name) else {
                 return request.problem(404, "no-such-sink", "There is none of this name.")
             }
             return try handler(row, &request, bytes, state)
-        }
-    }
-
-    private static func requireOwners(_ state: GatewayState) throws(Refusal) {
-        guard state.knowsOwners else {
-            throw Refusal(unfinishedUpgrade: "Sinks need `daybook upgrade finish` first.")
         }
     }
 }

@@ -12,7 +12,7 @@ enum SinkSettings {
     ) throws(Refusal) -> RequestPlan {
         try request.readBody(bytes)
         let name: String = SubscriptionCreation.name(&request.parameters)
-        let sink: Sink = readSink(&request.parameters, rules: state.logRules)
+        let sink: Sink = readSink(&request.parameters)
         let existing: SubscriptionRow? = state.directory?.sink(name)
         let filter = SubscriptionFilter(
             &request, bytes, application: Sink.application, existing: existing, state)
@@ -22,7 +22,7 @@ enum SinkSettings {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
         try request.parameters.validateInDeclaredOrder()
-        try validateRemovals(of: sink, state)
+        try validateRemovals(of: sink)
         if let search = start.search { return search }
         if let existing {
             let hint = StartHint.text(existing: existing, from: from)
@@ -48,10 +48,9 @@ enum SinkSettings {
         _ row: SubscriptionRow, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
-        try SinkChangeRequest.requireHistories(state)
         try request.readBody(bytes)
         var update: SinkUpdate = readUpdate(
-            &request.parameters, kind: row.sink?.kind, rules: state.logRules)
+            &request.parameters, kind: row.sink?.kind)
         let filter = SubscriptionFilter(
             &request, bytes, application: Sink.application, existing: row, state)
         if request.parameters.set[.filters] != .absent { update.filters = filter.filters }
@@ -60,7 +59,7 @@ enum SinkSettings {
         try request.parameters.validateInDeclaredOrder()
         var updated = row
         update.apply(to: &updated)
-        if let sink = updated.sink { try validateRemovals(of: sink, state) }
+        if let sink = updated.sink { try validateRemovals(of: sink) }
         guard update != SinkUpdate() else { return .subscription(row.name, of: Sink.application) }
         let change: DirectoryChange = .changeSink(row.id, .update(update))
         return SinkChangeRequest(change, auditedAs: "sinks/update", details: details(of: update))
@@ -68,7 +67,7 @@ enum SinkSettings {
     }
 
     /// Reads the kind, address and options of a new sink. The result is valid only without errors.
-    private static func readSink(_ parameters: inout ParameterReader, rules: LogRules) -> Sink {
+    private static func readSink(_ parameters: inout ParameterReader) -> Sink {
         let slug: String? = parameters.text(.kind)
         let kind: Sink.Kind? = Sink.Kind.allCases.first { $0.slug == slug }
         if slug != nil, kind == nil {
@@ -76,9 +75,6 @@ enum SinkSettings {
             parameters.fault(.kind, .unrecognized, names)
         }
         let hasSecretURL: Bool = kind?.hasSecretURL ?? false
-        if hasSecretURL, let kind, rules < kind.firstRules {
-            parameters.fault(.kind, .notAllowed, "only after `daybook upgrade finish`")
-        }
         let address: String = parameters.text(.address) ?? ""
         if !address.isEmpty {
             if let error = kind?.addressError(address) {
@@ -93,13 +89,13 @@ enum SinkSettings {
         for (name, option) in Sink.Options.named where parameters.flag(name) ?? false {
             options.insert(option)
         }
-        validate(options, of: kind, rules: rules, &parameters)
+        validate(options, of: kind, &parameters)
         return Sink(kind ?? .webhook, address: address, options: options)
     }
 
     /// Reads the address and options of an update.
     private static func readUpdate(
-        _ parameters: inout ParameterReader, kind: Sink.Kind?, rules: LogRules
+        _ parameters: inout ParameterReader, kind: Sink.Kind?
     ) -> SinkUpdate {
         var update = SinkUpdate()
         update.address = parameters.text(.address)
@@ -112,13 +108,13 @@ enum SinkSettings {
             guard let isOn = parameters.flag(name) else { continue }
             if isOn { update.enabled.insert(option) } else { update.disabled.insert(option) }
         }
-        validate(update.enabled, of: kind, rules: rules, &parameters)
+        validate(update.enabled, of: kind, &parameters)
         return update
     }
 
-    /// Adds an error for each option that does not fit the kind or the log's rules.
+    /// Adds an error for each option that does not fit the kind.
     private static func validate(
-        _ options: Sink.Options, of kind: Sink.Kind?, rules: LogRules,
+        _ options: Sink.Options, of kind: Sink.Kind?,
         _ parameters: inout ParameterReader
     ) {
         if options.contains(.batches), kind != .webhook, kind != .json {
@@ -127,14 +123,11 @@ enum SinkSettings {
         }
         if options.contains(.newlineFraming), kind != .syslog {
             parameters.fault(.newlineFraming, .notAllowed, "only for a syslog sink")
-        } else if options.contains(.newlineFraming), rules < .v4 {
-            // Older gateways would send the other framing.
-            parameters.fault(.newlineFraming, .notAllowed, "only after `daybook upgrade finish`")
         }
     }
 
     /// Refuses settings under which rows about removals would not arrive.
-    private static func validateRemovals(of sink: Sink, _ state: GatewayState) throws(Refusal) {
+    private static func validateRemovals(of sink: Sink) throws(Refusal) {
         guard sink.options.contains(.removals) else { return }
         guard sink.kind == .webhook || sink.kind == .json else {
             throw RemovalsParameter.notAllowed("only for the kinds webhook and json")
@@ -142,7 +135,6 @@ enum SinkSettings {
         if sink.options.contains(.administration) {
             throw RemovalsParameter.notAllowed("not together with administrative events")
         }
-        try RemovalsParameter.requireRules(state)
     }
 
     /// The fields that an update sets.

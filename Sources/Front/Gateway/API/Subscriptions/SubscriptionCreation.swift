@@ -22,7 +22,6 @@ enum SubscriptionCreation {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
         try request.parameters.validateInDeclaredOrder()
-        if wantsRemovals { try RemovalsParameter.requireRules(state) }
         if let search = start.search { return search }
         if let existing {
             let hint = StartHint.text(existing: existing, from: from)

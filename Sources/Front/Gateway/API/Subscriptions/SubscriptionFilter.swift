@@ -52,17 +52,6 @@ package struct SubscriptionFilter {
                 if let parsed { try recording.validate(parsed.expression, in: "q") }
             } catch { request.parameters.faults += error.faults }
         }
-        let detail: String = "only after `daybook upgrade finish`"
-        if plain.spoken > .v6, state.logRules < .v5 {
-            request.parameters.fault(.filters, .notAllowed, "alerts_suppressed: \(detail)")
-            return
-        }
-        // A gateway of release 0.2.0 would deliver as if these conditions were not there.
-        guard state.logRules < .v4 else { return }
-        if !query.isEmpty { request.parameters.fault(.query, .notAllowed, detail) }
-        if plain.query != nil {
-            request.parameters.fault(.filters, .notAllowed, "outcome: \(detail)")
-        }
     }
 
     /// Whether the row has exactly these conditions.

@@ -28,7 +28,8 @@ enum SubscriptionReading {
             guard row.readUntil <= request.time.wall else { return inUse(row, request) }
             return try record(use, request, &uses)
         }
-        uses.renew(use, at: request.time.wall, state)
+        // A renewal that finds no room is repeated with the next page.
+        _ = uses.add(use)
         filter.reach = access.reach
         let slice = SliceRequest(
             from: row.position, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,

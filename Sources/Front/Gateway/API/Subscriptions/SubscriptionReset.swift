@@ -13,8 +13,6 @@ struct SubscriptionReset: BufferedReader {
         .required("may_lack", MissingEvents.schema), .optional("hint", .text()),
     ])
 
-    private static let upgradeAdvice: String = "A reset needs `daybook upgrade finish` first."
-
     private let row: SubscriptionRow
     private let start: StartPosition
     /// nil in a dry run.
@@ -35,9 +33,6 @@ struct SubscriptionReset: BufferedReader {
         }
         let isDryRun = request.parameters.flag(.dryRun) ?? false
         try request.parameters.validateInDeclaredOrder()
-        guard isDryRun || state.logRules.resetsSubscriptions else {
-            throw Refusal(unfinishedUpgrade: upgradeAdvice)
-        }
         if let check = from.search
             ?? PositionCheck.plan(for: from.sequence, parameter: "from", state)
         {
@@ -79,20 +74,18 @@ struct SubscriptionReset: BufferedReader {
         // The first slice's check covers the whole range.
         (rest.from, rest.check) = (slice.head.next, nil)
         guard rest.from >= min(rest.until ?? .zero, slice.head.end) else { return askFirstQuestion }
-        guard var command else { return [.respond(response(state))] }
-        command.then = .respond(response(state))
+        guard var command else { return [.respond(response)] }
+        command.then = .respond(response)
         return [.carryOut(.command(command))]
     }
 
-    private func response(_ state: GatewayState) -> Response {
+    private var response: Response {
         let isForward = start.sequence > row.position
-        let hints = [start.hint, state.logRules.resetsSubscriptions ? nil : Self.upgradeAdvice]
-            .compactMap(\.self)
         return .json([
             "name": row.name, "application": row.application, "dry_run": command == nil,
             "previous_sequence": row.position.value, "next_sequence": start.sequence.value,
             "read_again": isForward ? 0 : count, "skipped": isForward ? count : 0,
-            "may_lack": missing.names, "hint": hints.isEmpty ? nil : hints.joined(separator: "; "),
+            "may_lack": missing.names, "hint": start.hint,
         ])
     }
 }

@@ -14,15 +14,13 @@ enum SubscriptionRoutes {
             .optional(.from, .moment), .optional(.removals, .flag),
         ], response: .json(SubscriptionJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireOwners(state)
-        return try SubscriptionCreation.plan(&request, bytes, state)
+        try SubscriptionCreation.plan(&request, bytes, state)
     }
 
     static let index: Route = .init(
         [.get, .head], "/v1/subscriptions", summary: "List the application's subscriptions",
         permission: ("events", "subscribe"), response: .json(SubscriptionJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
-        try requireOwners(state)
         let application: String = request.credential.application
         let rows: [SubscriptionRow] =
             state.directory?.subscriptionTable.rows(in: .application(application)) ?? []
@@ -129,19 +127,12 @@ enum SubscriptionRoutes {
     private static func withSubscription(_ handler: @escaping SubscriptionHandler) -> Route.Handler
     {
         { request, bytes, state, features throws(Refusal) in
-            try requireOwners(state)
             let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.subscription(name, of: request.credential.application)
             else {
                 return request.problem(404, "no-such-subscription", "There is none of this name.")
             }
             return try handler(row, &request, bytes, state, &features.subscriptionUses)
-        }
-    }
-
-    private static func requireOwners(_ state: GatewayState) throws(Refusal) {
-        guard state.knowsOwners else {
-            throw Refusal(unfinishedUpgrade: "Subscriptions need `daybook upgrade finish` first.")
         }
     }
 }

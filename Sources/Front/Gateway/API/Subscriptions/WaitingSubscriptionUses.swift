@@ -38,25 +38,15 @@ package struct WaitingSubscriptionUses {
         return true
     }
 
-    /// Renews the lease of a reader that holds it. Before rules 4 a renewal is an entry in the log,
-    /// so it is sent only if the directory would record it.
-    mutating func renew(_ use: LeaseChange, at time: Timestamp, _ state: GatewayState) {
-        let rules: LogRules = state.logRules
-        if rules >= .v4 || state.directory?.awaits(use, rules: rules, at: time) ?? false {
-            _ = add(use)
-        }
-    }
-
     /// The uses to send to the leader now: new uses, and each second those the directory does not
     /// show.
     package mutating func take(at moment: Moment, _ state: GatewayState) -> [LeaseRequest] {
         guard !fresh.isEmpty || !uses.isEmpty && moment.now >= nextCheck else { return [] }
-        let rules: LogRules = state.logRules
         if moment.now >= nextCheck {
             nextCheck = moment.now.advanced(byNanoseconds: WaitingSessionUses.reportNanoseconds)
             uses = uses.filter { _, waiting in
                 waiting.reportedAt == nil
-                    || state.directory?.awaits(waiting.use, rules: rules, at: moment.wall) ?? true
+                    || state.directory?.isNews(waiting.use, at: moment.wall) ?? true
             }
             fresh = uses.keys.filter { subject in
                 uses[subject]?.reportedAt.map {
@@ -70,7 +60,7 @@ package struct WaitingSubscriptionUses {
         for subject in due {
             guard let use = uses[subject]?.use else { continue }
             uses[subject]?.reportedAt = moment.now
-            requests.append(LeaseRequest(use, rules: rules))
+            requests.append(LeaseRequest(use))
         }
         return requests
     }
@@ -79,17 +69,5 @@ package struct WaitingSubscriptionUses {
     package mutating func reportAgain() {
         for subject in uses.keys { uses[subject]?.reportedAt = nil }
         nextCheck = .zero
-    }
-}
-
-extension Directory {
-    /// Whether an entry has yet to record the use.
-    fileprivate func awaits(_ use: LeaseChange, rules: LogRules, at time: Timestamp) -> Bool {
-        guard rules < .v4 else { return isNews(use, at: time) }
-        guard case .subscription(let id) = use.subject,
-            subscription(id)?.generation == use.generation
-        else { return false }
-        return isNews(
-            SubscriptionUse(subscription: id, reader: use.holder, position: use.position), at: time)
     }
 }

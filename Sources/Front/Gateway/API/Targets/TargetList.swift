@@ -43,7 +43,7 @@ package enum TargetList {
             // An alert to the heartbeat's URL would pass for a heartbeat.
             "targets": names.filter { $0 != site.heartbeat },
             "mail": state.sendsMail, "from": state.mailSender.isEmpty ? nil : state.mailSender,
-            "details": details, "can_change": mayCreate && state.logRules >= .v5,
+            "details": details, "can_change": mayCreate,
             "has_key": site.key != nil,
         ])
     }

@@ -12,11 +12,8 @@ enum TargetRoutes {
         [.get, .head], "/v1/targets",
         summary: "List the targets, and whether this gateway sends mail",
         permission: ("monitors", "index"), response: .json(TargetList.schema)
-    ) { request, _, state, _ throws(Refusal) in
-        guard state.logRules >= .v4 else {
-            throw Refusal(unfinishedUpgrade: "Targets need `daybook upgrade finish` first.")
-        }
-        return .targets(reader: request.credential.authority)
+    ) { request, _, _, _ throws(Refusal) in
+        .targets(reader: request.credential.authority)
     }
 
     static let create: Route = .init(
@@ -25,7 +22,6 @@ enum TargetRoutes {
         parameters: [.required(.name, .slug), .required(.kind, .slug), secret],
         response: .json(TargetResponse.storedSchema), extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireRules(state)
         try request.readBody(bytes)
         let name = SubscriptionCreation.name(&request.parameters)
         let kind = readKind(&request.parameters)
@@ -47,7 +43,6 @@ enum TargetRoutes {
         parameters: [secret, .optional(.newKey, .flag)],
         response: .json(TargetResponse.storedSchema), extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireRules(state)
         let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
         guard !state.targetSite.hasFile(name), let row = state.directory?.targets.row(named: name)
         else {
@@ -69,7 +64,6 @@ enum TargetRoutes {
         permission: ("targets", "delete"), query: [name], options: .destructive,
         response: .json(SubscriptionResponse.deletedSchema), extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireRules(state)
         let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
         guard ChatTarget.isName(name) else {
             return .respond(TargetResponse.notStored(name, request.id, state))
@@ -113,7 +107,6 @@ enum TargetRoutes {
         guard let target = kind.flatMap({ ChatTarget("\($0.slug):\(name)") }) else {
             throw Refusal.judging([ParameterFault("kind", .missing, "it is required for a file")])
         }
-        guard state.knowsOwners else { return .tryTarget(target) }
         // The id is random, because a repeated request sends another message.
         return .command(
             ReadAudit.command(
@@ -125,11 +118,6 @@ enum TargetRoutes {
 
     private static let name: NativeParameter = .path("name", of: .target, "the target's name")
     private static let secret: RouteParameter = .required(.secret, .text(EncryptedSecret.textBytes))
-
-    private static func requireRules(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules < .v5 else { return }
-        throw Refusal(unfinishedUpgrade: "Stored targets need `daybook upgrade finish` first.")
-    }
 
     private static func readKind(_ parameters: inout ParameterReader) -> Sink.Kind? {
         guard let slug = parameters.text(.kind) else { return nil }

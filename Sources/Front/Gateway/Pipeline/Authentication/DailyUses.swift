@@ -14,8 +14,7 @@ package struct DailyUses {
     package var isEmpty: Bool { unreported.isEmpty && reported.isEmpty }
 
     /// `user`: of a session, whose use counts as the user's.
-    mutating func note(_ id: TokenID, user: UserID?, at time: Timestamp, rules: LogRules) {
-        guard rules >= .v5 else { return }
+    mutating func note(_ id: TokenID, user: UserID?, at time: Timestamp) {
         if time.startOfDay != today { (today, seen) = (time.startOfDay, []) }
         let use =
             user.map { SessionUse(user: $0, usedAt: time) } ?? SessionUse(session: id, usedAt: time)
@@ -44,7 +43,6 @@ package struct DailyUses {
 extension GatewayCore {
     /// Notes a use that is no authenticated request: a login, or a response that goes on.
     package mutating func noteUse(of id: TokenID, at time: Timestamp) {
-        dailyUses.note(
-            id, user: state.directory?.session(id)?.user, at: time, rules: state.logRules)
+        dailyUses.note(id, user: state.directory?.session(id)?.user, at: time)
     }
 }

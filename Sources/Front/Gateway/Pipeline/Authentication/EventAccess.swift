@@ -27,7 +27,7 @@ package enum EventUse: Equatable, Sendable {
         }
     }
 
-    fileprivate func permissions(whereOwnersAreKnown: Bool) -> [Route.Permission] {
+    fileprivate var permissions: [Route.Permission] {
         let own: Route.Permission =
             switch self {
             case .append, .appendWithoutAlerts: ("audit_events_fmp", "create")
@@ -40,7 +40,7 @@ package enum EventUse: Equatable, Sendable {
             }
         if self == .appendWithoutAlerts { return [own, Authorization.suppressAlerts] }
         if self == .indexWithHistory { return [own, ("audit_events_fmp", "history")] }
-        guard whereOwnersAreKnown, readsAdministration else { return [own] }
+        guard readsAdministration else { return [own] }
         return [own, ("administration", "replay")]
     }
 }
@@ -71,7 +71,7 @@ extension EventAccess {
                 of: credential.id, application: credential.application)
         else { throw Refusal(.invalidToken) }
         let reach: EventReach = try Self.reach(of: authority, in: use, state)
-        if state.knowsOwners, let session = credential.session,
+        if let session = credential.session,
             state.directory?.user(session.user)?.records.isEmpty ?? true
         {
             throw Authorization.missingRecord(session, text: credential.text, state)
@@ -84,15 +84,15 @@ extension EventAccess {
     private static func reach(
         of authority: Authority, in use: EventUse, _ state: GatewayState
     ) throws(Refusal) -> EventReach {
-        let permissions = use.permissions(whereOwnersAreKnown: state.knowsOwners)
+        let permissions = use.permissions
         for permission in permissions {
-            if state.knowsOwners { try Authorization.requireDeployed(permission, state) }
+            try Authorization.requireDeployed(permission, state)
             try Authorization.authorize(authority, permission)
         }
         if use == .read, authority.readsOnlyOwnEvents {
             return try ownEvents(of: authority, state)
         }
-        guard state.knowsOwners, use != .append, use != .appendWithoutAlerts else { return .all }
+        guard use != .append, use != .appendWithoutAlerts else { return .all }
         let reaches = permissions.map { authority.reach($0.resource, $0.action) ?? .own }
         if use == .completeExport, reaches.contains(.own) {
             throw Refusal(

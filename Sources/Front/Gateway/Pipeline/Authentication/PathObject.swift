@@ -14,7 +14,7 @@ enum PathObject: Sendable {
     static func requireReach(
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) {
-        guard let kind = request.route.pathObject, state.knowsOwners else { return }
+        guard let kind = request.route.pathObject else { return }
         if kind == .subscription { try SubscriptionRoutes.actForNamedApplication(&request, state) }
         guard let name = try? request.pathParameter(bytes),
             let object = kind.find(String(decoding: name, as: UTF8.self), request, state)

@@ -15,8 +15,6 @@ enum ApplicationParameters {
 
     static func timeZone(_ parameters: inout ParameterReader, _ state: GatewayState) -> String? {
         guard let name = parameters.text(.timeZone) else { return nil }
-        AccessParameters.requireOwners(for: .timeZone, &parameters, state)
-        guard state.knowsOwners else { return nil }
         if TimeConventions.canBeZone(name), state.zones.contains(name) { return name }
         let hint: String =
             state.zones.nearest(to: name).map { "perhaps \($0)" }
@@ -25,11 +23,8 @@ enum ApplicationParameters {
         return nil
     }
 
-    static func dateOrder(
-        _ parameters: inout ParameterReader, _ state: GatewayState
-    ) -> TimeConventions.DateOrder? {
+    static func dateOrder(_ parameters: inout ParameterReader) -> TimeConventions.DateOrder? {
         guard let slug = parameters.text(.dateOrder) else { return nil }
-        AccessParameters.requireOwners(for: .dateOrder, &parameters, state)
         let orders: [TimeConventions.DateOrder] = TimeConventions.DateOrder.allCases
         if let order = orders.first(where: { $0.slug == slug }) { return order }
         parameters.fault(.dateOrder, .unrecognized, orders.map(\.slug).joined(separator: ", "))
@@ -37,17 +32,12 @@ enum ApplicationParameters {
     }
 
     /// The roles of a new application: the standard ones, or those of them that `roles` names, without
-    /// the permissions that `maker` may not grant. Records give only roles that are named. nil under log
-    /// rules without owners.
+    /// the permissions that `maker` may not grant. Records give only roles that are named.
     static func initialRoles(
         of application: String, maker: Authority, _ parameters: inout ParameterReader,
         _ bytes: Span<UInt8>, _ state: GatewayState
-    ) -> [RoleRow]? {
+    ) -> [RoleRow] {
         let names: [String]? = parameters.texts(.roles, bytes)
-        guard state.knowsOwners else {
-            if names != nil { AccessParameters.requireOwners(for: .roles, &parameters, state) }
-            return nil
-        }
         let standard: [RoleRow] = Directory.standardRoles(of: application, rules: state.logRules)
         if let names, !names.allSatisfy({ name in standard.contains { $0.slug == name } }) {
             parameters.fault(.roles, .unknownID, standard.map(\.slug).joined(separator: ", "))

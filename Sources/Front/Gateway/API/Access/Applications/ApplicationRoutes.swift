@@ -21,13 +21,13 @@ enum ApplicationRoutes {
         let maker: Authority = request.credential.authority
         let slug: String = AccessParameters.slug(&request.parameters) ?? ""
         let name: String = NewNames.name(.name, &request.parameters) ?? slug
-        let roles: [RoleRow]? = ApplicationParameters.initialRoles(
+        let roles: [RoleRow] = ApplicationParameters.initialRoles(
             of: slug, maker: maker, &request.parameters, bytes, state)
         var times: TimeConventions = state.conventions(of: "")
         times.timeZone =
             ApplicationParameters.timeZone(&request.parameters, state) ?? times.timeZone
         times.dateOrder =
-            ApplicationParameters.dateOrder(&request.parameters, state) ?? times.dateOrder
+            ApplicationParameters.dateOrder(&request.parameters) ?? times.dateOrder
         request.parameters.readViews()
         try request.parameters.validate()
         var settings = ApplicationChange(slug: slug)
@@ -73,13 +73,13 @@ enum ApplicationRoutes {
         let old: ApplicationRow? = state.directory?.application(slug)
         settings.name = NewNames.name(.name, stored: old?.name, &request.parameters)
         settings.timeZone = ApplicationParameters.timeZone(&request.parameters, state)
-        settings.dateOrder = ApplicationParameters.dateOrder(&request.parameters, state)
+        settings.dateOrder = ApplicationParameters.dateOrder(&request.parameters)
         var change: DirectoryChange = .updateApplication(settings)
         if !hasTimeSettings(request.parameters.set) {
             if request.parameters.set[.name] == .absent {
                 request.parameters.fault(.name, .missing, "the new name, time_zone or date_order")
             }
-            // Logs with older rules know only this command.
+            // A change of the name alone has a command of its own.
             let name: String = settings.name ?? slug
             settings.name = name
             change = .renameApplication(slug: slug, name: name)
@@ -104,7 +104,6 @@ enum ApplicationRoutes {
         let deletion = RequestPlan.command(
             DirectoryPlan.command(
                 .directory(.deleteApplication(slug: slug)), subject: slug, &request, bytes, state))
-        guard state.knowsOwners else { return deletion }
         return .readLog(
             SlugSearch(slug: slug, wanted: [.auditEvents]) { found throws(Refusal) in
                 guard !found.isEmpty else { return deletion }
@@ -117,11 +116,11 @@ enum ApplicationRoutes {
 
     /// `command` with a response and a record that say what the new application opens, and to whom.
     private static func creation(
-        _ command: CommandPlan, of slug: String, roles: [RoleRow]?, details: JSONObject,
+        _ command: CommandPlan, of slug: String, roles: [RoleRow], details: JSONObject,
         by credential: Credential, _ state: GatewayState
     ) -> RequestPlan {
         let directory = state.directory ?? Directory()
-        let gains = directory.gains(from: roles ?? Directory.firstRoles(of: slug), areNew: true)
+        let gains = directory.gains(from: roles, areNew: true)
         let plan: @Sendable ([WidenedAccess.Inheritance]) -> RequestPlan = { inherits in
             let access = WidenedAccess(gains: gains, inherits: inherits)
             var command = command
@@ -130,9 +129,9 @@ enum ApplicationRoutes {
             command.reveal = .application(slug, access)
             return .command(command)
         }
-        guard directory.knowsOwners, directory.hasDeletedApplications,
-            directory.application(slug) == nil
-        else { return plan([]) }
+        guard directory.hasDeletedApplications, directory.application(slug) == nil else {
+            return plan([])
+        }
         let hasTokens = RowSelection(directory.tokenTable, in: [.application(slug)]).count > 0
         return .readLog(
             SlugSearch(slug: slug, wanted: [.auditEvents, .administration]) { found in

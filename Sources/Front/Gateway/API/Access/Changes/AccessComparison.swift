@@ -54,7 +54,6 @@ struct AccessComparison {
     let change: DirectoryChange
     let before: Directory
     let after: Directory
-    let rules: LogRules
     let time: Timestamp
     private var known: [Holding: ApplicationDifference] = [:]
 
@@ -64,7 +63,6 @@ struct AccessComparison {
             return nil
         }
         (self.change, self.before, self.after, self.time) = (change, before, after, time)
-        self.rules = rules
     }
 
     /// The user whom the change names.
@@ -103,8 +101,8 @@ struct AccessComparison {
         return UserDifference(
             old: old, user: user, oldLogin: .of(old, in: before, at: time),
             login: .of(new, in: after, at: time), endedSessions: ended,
-            wasAdministrator: Self.sources(old, before).first == .clusterAdministrator,
-            isAdministrator: Self.sources(new, after).first == .clusterAdministrator)
+            wasAdministrator: Self.sources(old).first == .clusterAdministrator,
+            isAdministrator: Self.sources(new).first == .clusterAdministrator)
     }
 
     /// Adds the differences in the applications of `scope`. `onlyFirst` stops when it is clear that
@@ -112,7 +110,7 @@ struct AccessComparison {
     mutating func addRights(to row: inout UserDifference, in scope: DirectoryScope, onlyFirst: Bool)
     {
         let user = after.user(row.user.id)
-        let (old, new) = (Self.sources(row.old, before), Self.sources(user, after))
+        let (old, new) = (Self.sources(row.old), Self.sources(user))
         var kept = Set<AccessSource>()
         for slug in applications(from: old, to: new) where scope.sees(slug) {
             let holding = Holding(
@@ -180,8 +178,8 @@ struct AccessComparison {
     }
 
     /// Nothing counts for a user without a record.
-    private static func sources(_ user: UserRow?, _ directory: Directory) -> [AccessSource] {
-        guard let user, !user.records.isEmpty || !directory.knowsOwners else { return [] }
+    private static func sources(_ user: UserRow?) -> [AccessSource] {
+        guard let user, !user.records.isEmpty else { return [] }
         return AccessSource.all(of: user)
     }
 }

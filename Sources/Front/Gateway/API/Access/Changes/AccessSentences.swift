@@ -21,8 +21,6 @@ struct AccessSentences {
     /// Stands for the user in commands.
     let operand: String
     let provider: IdentityProvider?
-    /// Whether the log's rules let a link move to another account.
-    var movesLinks: Bool = false
 
     private var update: String { "daybook user update \(operand)" }
 
@@ -97,7 +95,7 @@ struct AccessSentences {
                 .init(
                     "\(cannot) with a password, and needs a group that gives a role at the provider. To turn passwords on",
                     command: "daybook sso set --passwords")
-            case .otherProvider where provider != nil && movesLinks:
+            case .otherProvider where provider != nil:
                 .init(
                     "\(cannot), because their link to the earlier issuer is not carried over"
                         + (row.oldLogin == .providerIfCarried ? " after this change" : "")

@@ -12,11 +12,8 @@ enum AccessSummary {
     /// Users to whom the same happens share a paragraph.
     static func paragraphs(_ report: AccessReport, withTokens: Bool) -> [Paragraph] {
         func sentences(_ row: UserDifference, _ operand: String) -> [AccessSentence] {
-            AccessSentences(
-                row: row, operand: operand, provider: report.comparison.after.provider,
-                movesLinks: report.comparison.rules >= .v6
-            )
-            .all(withTokens: withTokens)
+            AccessSentences(row: row, operand: operand, provider: report.comparison.after.provider)
+                .all(withTokens: withTokens)
         }
         var groups: [(lines: [AccessSentence], rows: [UserDifference])] = []
         for row in report.users {
@@ -73,15 +70,12 @@ enum AccessSummary {
             "\($0.application)/\($0.role)"
         }.sorted()
         if !shared.isEmpty {
-            let delay =
-                comparison.rules < .v6
-                ? ". Until then its holders keep it, because the upgrade is not finished" : ""
             lines.append(
                 .init(
-                    "a role goes only to the groups that are still mapped to it: \(AccessSentences.list(shared))\(delay)"
+                    "a role goes only to the groups that are still mapped to it: \(AccessSentences.list(shared))"
                 ))
         }
-        if let old, old.issuer != new.issuer, new.carriesLinksSince == nil, comparison.rules >= .v6,
+        if let old, old.issuer != new.issuer, new.carriesLinksSince == nil,
             comparison.after.linkedUsers.contains(where: { $0.link?.identity.isOf(old) == true })
         {
             lines.append(

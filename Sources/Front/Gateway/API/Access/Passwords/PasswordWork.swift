@@ -46,11 +46,10 @@ package struct PasswordWork: Sendable {
         PasswordWork(password: password, salt: salt, cost: .current, purpose: .change(command))
     }
 
-    /// Continues the request once the password is hashed. `otherDigest` is that of `otherCost`;
-    /// `rules` are the log's, as far as they are known.
+    /// Continues the request once the password is hashed. `otherDigest` is that of `otherCost`.
     package func resume(
-        digest: [UInt8], otherDigest: [UInt8]? = nil, rules: LogRules? = nil, at time: Moment,
-        requestID: String, _ state: GatewayState, _ limits: inout RateLimits
+        digest: [UInt8], otherDigest: [UInt8]? = nil, at time: Moment, requestID: String,
+        _ state: GatewayState, _ limits: inout RateLimits
     ) -> RequestPlan {
         let hash = PasswordHash(cost: cost, salt: salt, digest: digest)
         // Another login may replace the stored hash meanwhile, so either of the two may match.
@@ -61,8 +60,7 @@ package struct PasswordWork: Sendable {
         do throws(Refusal) {
             switch purpose {
             case .login(let login):
-                let command: CommandPlan = try login.command(
-                    hashes, mayRehash: (rules ?? .v1) >= .v4, at: time.now, state, &limits)
+                let command: CommandPlan = try login.command(hashes, at: time.now, state, &limits)
                 return try RequestPlan.command(command).validated()
             case .link(let link):
                 let command = try link.command(hashes, at: time, state, &limits)

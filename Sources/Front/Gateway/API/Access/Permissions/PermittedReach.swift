@@ -29,7 +29,7 @@ enum PermittedReach: String {
         do throws(Refusal) {
             try Authorization.authorize(credential.authority, permission)
         } catch {
-            if permission.action == "revise" { return try ofRevisions(by: credential, state) }
+            if permission.action == "revise" { return try ofRevisions(by: credential) }
             // A route that lets a session in without the permission acts on that user alone.
             guard !operation.routes.isEmpty, credential.session != nil else { throw error }
             return .oneself
@@ -50,11 +50,8 @@ enum PermittedReach: String {
     }
 
     /// Without the permission to revise, a token revises its application's events, and users their own.
-    private static func ofRevisions(
-        by credential: Credential, _ state: GatewayState
-    ) throws(Refusal) -> PermittedReach {
+    private static func ofRevisions(by credential: Credential) throws(Refusal) -> PermittedReach {
         try Authorization.authorize(credential.authority, ("audit_events_fmp", "create"))
-        guard state.knowsOwners else { return .all }
         return credential.authority.kind == .session ? .oneself : .own
     }
 }

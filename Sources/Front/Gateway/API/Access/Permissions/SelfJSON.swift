@@ -25,10 +25,7 @@ enum SelfJSON {
                 "email": user.email, "name": names.joined(separator: " "),
                 "linked": user.link != nil, "remember_me": user.remembersMe,
             ]
-            // Until the upgrade is finished, another gateway may ignore `Daybook-Application`.
-            if let directory = state.directory, state.logRules >= .v6,
-                !credential.authority.administersCluster
-            {
+            if let directory = state.directory, !credential.authority.administersCluster {
                 let slugs = directory.applications.map(\.slug)
                     .filter { !directory.roles(of: user, in: $0).isEmpty }
                 object.add("applications", slugs)

@@ -68,9 +68,8 @@ struct ProviderRequest {
         label = reader.set.isEmpty(.label) ? "" : reader.text(.label) ?? old?.label ?? ""
         authentication = Self.authentication(&reader) ?? old?.authentication ?? .automatic
         acceptsUnverifiedAddresses =
-            Self.sixthRulesFlag(.acceptUnverifiedAddresses, &reader, state) ?? old?
-            .acceptsUnverifiedAddresses ?? false
-        if let carries = Self.sixthRulesFlag(.carryLinks, &reader, state) {
+            reader.flag(.acceptUnverifiedAddresses) ?? old?.acceptsUnverifiedAddresses ?? false
+        if let carries = reader.flag(.carryLinks) {
             carriesLinksSince = carries ? now : nil
         } else {
             // The order trusts one issuer's addresses.
@@ -101,16 +100,6 @@ struct ProviderRequest {
             throw Refusal.judging([ParameterFault("mapping", .tooLong, detail)])
         }
         return provider
-    }
-
-    private static func sixthRulesFlag(
-        _ name: ParameterName, _ reader: inout ParameterReader, _ state: GatewayState
-    ) -> Bool? {
-        let value = reader.flag(name)
-        if value == true, state.logRules < .v6 {
-            reader.fault(name, .notAllowed, "run `daybook upgrade finish` first")
-        }
-        return value
     }
 
     /// A text that is required unless one is stored; empty after a fault.
@@ -195,9 +184,7 @@ struct ProviderRequest {
             reader.fault(.mapping, .unknownID, "no such role: \(text.prefix(130))")
             return nil
         }
-        if let obstacle = level?.obstacle(in: role.application, state)
-            ?? role.upgradeObstacle(state)
-        {
+        if let obstacle = level?.obstacle(in: role.application, state) {
             reader.fault(.mapping, .notAllowed, obstacle)
             return nil
         }

@@ -46,7 +46,6 @@ enum ProviderRoutes {
         extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
         try requireAdministrator(request)
-        try requireRules(state)
         try request.readBody(bytes)
         let random = request.entropy().secret
         let now = request.time.wall
@@ -77,7 +76,6 @@ enum ProviderRoutes {
         response: .json(AccessReportJSON.outcomeSchema)
     ) { request, bytes, state, _ throws(Refusal) in
         try requireAdministrator(request)
-        try requireRules(state)
         return try plan(.setProvider(nil), auditedAs: "sso/delete", &request, bytes, state) {
             .json(AccessReportJSON.outcome(isChanged: true, $0))
         }
@@ -103,12 +101,6 @@ enum ProviderRoutes {
             request.command(
                 .directory(change), auditedAs: action, subject: "", bytes,
                 then: .respond(response(report))))
-    }
-
-    private static func requireRules(_ state: GatewayState) throws(Refusal) {
-        guard state.logRules >= .v5 else {
-            throw Refusal(unfinishedUpgrade: "Sign-in needs `daybook upgrade finish` first.")
-        }
     }
 
     /// The permission is not enough: whoever names the provider can give any role.

@@ -16,8 +16,7 @@ enum RoleRoutes {
         let settings = RoleSettings(of: role, &request.parameters, bytes, state)
         let row = RoleRow(
             application: role.application, slug: role.role, name: settings.name ?? role.role,
-            permissions: settings.permissions ?? [],
-            reach: settings.reach ?? (state.knowsOwners ? .own : .all))
+            permissions: settings.permissions ?? [], reach: settings.reach ?? .own)
         try requireReader(ofHolders: row, request.credential.authority, state)
         let gains = state.directory?.gains(from: [row], areNew: true)
         return try plan(.createRole(row), of: role, settings, gains: gains, &request, bytes, state)

@@ -22,7 +22,7 @@ struct RoleSettings {
     ) {
         name = NewNames.name(.name, stored: state.directory?.role(role)?.name, &parameters)
         permissions = Self.readPermissions(&parameters, bytes, state)
-        reach = AccessParameters.reach(&parameters, state)
+        reach = AccessParameters.reach(&parameters)
     }
 
     /// The log keeps the command's name forever, so the event has it too, where a search finds it.

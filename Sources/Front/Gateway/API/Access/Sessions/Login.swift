@@ -60,9 +60,8 @@ package struct Login: Sendable {
     }
 
     /// The command that creates the session, if one of `hashes` is the user's and the user may enter.
-    /// `mayRehash`: the log's rules allow replacing a hash of the legacy cost.
     func command(
-        _ hashes: [PasswordHash], mayRehash: Bool, at now: Instant, _ state: GatewayState,
+        _ hashes: [PasswordHash], at now: Instant, _ state: GatewayState,
         _ limits: inout RateLimits
     ) throws(Refusal) -> CommandPlan {
         guard let directory = state.directory, let user = directory.user(email: email) else {
@@ -85,7 +84,7 @@ package struct Login: Sendable {
             id: id, user: user.id, application: application,
             secretDigest: state.hash.hash(entropy.secret), remembersMe: remembersMe)
         let rehashed: PasswordHash? =
-            mayRehash && password.cost == .legacy ? hashes.first { $0.cost == .current } : nil
+            password.cost == .legacy ? hashes.first { $0.cost == .current } : nil
         let record: [UInt8]? = RecordEncoder.administration(
             action: "sessions/create", subject: id.description,
             details: JSONObject(["user": user.id.description]).jsonBytes, application: application,

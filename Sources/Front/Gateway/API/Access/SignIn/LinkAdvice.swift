@@ -2,16 +2,13 @@ import Records
 
 /// The remedy for a person whose address belongs to a user without a password.
 enum LinkAdvice {
-    static func text(for owner: UserRow, _ person: ProviderPerson, _ state: GatewayState) -> String
-    {
+    static func text(for owner: UserRow, _ person: ProviderPerson) -> String {
         guard owner.link != nil else {
             return "A user has this address already, and no password with which to link the two. "
                 + "Ask an administrator to set one."
         }
         let remedy =
-            state.logRules >= .v6
-            ? "run `daybook user update \(owner.id) --sso-subject=\(word(person.identity.subject))`"
-            : "give you a password with which to link the two"
+            "run `daybook user update \(owner.id) --sso-subject=\(word(person.identity.subject))`"
         return
             "This address belongs to another account. If that was yours, ask an administrator to "
             + "\(remedy). Otherwise an administrator must rename or delete its user first."

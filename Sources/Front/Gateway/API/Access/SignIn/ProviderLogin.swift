@@ -165,8 +165,7 @@ package struct ProviderLogin: Sendable {
         let signIn: SignIn
         do throws(DirectoryObjection) {
             signIn = try directory.signIn(
-                person, values: values, session: session, proven: proven, rules: state.logRules,
-                at: now)
+                person, values: values, session: session, proven: proven, at: now)
         } catch {
             throw Refusal(signIn: error, of: person, state)
         }
@@ -203,7 +202,7 @@ extension Refusal {
         if objection == .emailRegistered, let owner = state.directory?.user(email: person.email),
             owner.password == nil
         {
-            self.init(.emailAlreadyRegistered, LinkAdvice.text(for: owner, person, state))
+            self.init(.emailAlreadyRegistered, LinkAdvice.text(for: owner, person))
         } else {
             self.init(signIn: objection)
         }

@@ -48,7 +48,7 @@ struct SignInTest {
             throw ProviderProblem(Refusal(signIn: .providerChanged).message)
         }
         roles = provider.roles(for: values)
-        switch directory.previewSignIn(person, values: values, rules: state.logRules, at: now) {
+        switch directory.previewSignIn(person, values: values, at: now) {
         case .admitted(let known):
             (outcome, user) = (known == nil ? .newUser : .existingUser, known)
         case .needsPassword(let owner): (outcome, user) = (.needsPassword, owner)

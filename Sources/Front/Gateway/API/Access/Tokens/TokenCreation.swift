@@ -24,11 +24,9 @@ enum TokenCreation {
         let name: String = readName(&request.parameters)
         let permissions: [String] =
             readPermissions(&request.parameters, bytes, state) ?? defaultPermissions(of: kind, role)
-        let reach: Reach? = AccessParameters.reach(&request.parameters, state)
-        let expiry: Timestamp? = try readExpiry(&request, state)
-        if kind == .ping {
-            try validatePingKey(name, permissions, reach, &request.parameters, state)
-        }
+        let reach: Reach? = AccessParameters.reach(&request.parameters)
+        let expiry: Timestamp? = readExpiry(&request, state)
+        if kind == .ping { validatePingKey(name, permissions, reach, &request.parameters) }
         if kind == .administrator, reach == .own {
             let detail =
                 "an administrator's token reaches all applications; make one of the kind app"
@@ -46,11 +44,9 @@ enum TokenCreation {
             id: id, kind: kind, application: application, name: name, permissions: permissions,
             secretDigest: state.hash.hash(entropy.secret), createdAt: .absent)
         row.expiresAt = expiry
-        if state.knowsOwners {
-            let usual = kind == .ping ? nil : role?.reach
-            row.reach = kind == .administrator ? .all : reach ?? usual ?? .own
-            row.maker = String(decoding: maker.writtenBy, as: UTF8.self)
-        }
+        let usual = kind == .ping ? nil : role?.reach
+        row.reach = kind == .administrator ? .all : reach ?? usual ?? .own
+        row.maker = String(decoding: maker.writtenBy, as: UTF8.self)
         let text: String = TokenText(kind: kind, id: id, secret: entropy.secret).text
         return .command(
             DirectoryPlan.command(
@@ -69,11 +65,8 @@ enum TokenCreation {
 
     private static func validatePingKey(
         _ name: String, _ permissions: [String], _ reach: Reach?,
-        _ parameters: inout ParameterReader, _ state: GatewayState
-    ) throws(Refusal) {
-        guard state.logRules >= .v5 else {
-            throw Refusal(unfinishedUpgrade: "Ping keys need `daybook upgrade finish` first.")
-        }
+        _ parameters: inout ParameterReader
+    ) {
         if name.isEmpty { parameters.fault(.name, .missing, "the host that will use the ping key") }
         if permissions != defaultPermissions(of: .ping, nil) {
             parameters.fault(.permissions, .notAllowed, "a ping key only reports runs")
@@ -82,15 +75,9 @@ enum TokenCreation {
     }
 
     /// A token that expires can make only tokens that do not outlast it. Its expiry is their default.
-    private static func readExpiry(
-        _ request: inout Request, _ state: GatewayState
-    ) throws(Refusal) -> Timestamp? {
+    private static func readExpiry(_ request: inout Request, _ state: GatewayState) -> Timestamp? {
         let limit: Timestamp? = state.directory?.token(request.credential.id)?.expiresAt
         guard let text = request.parameters.text(.expiresAt) else { return limit }
-        guard state.logRules >= .v4 else {
-            throw Refusal(
-                unfinishedUpgrade: "Tokens that expire need `daybook upgrade finish` first.")
-        }
         let bytes: [UInt8] = Array(text.utf8)
         let times: TimeReading = request.times(state)
         let expiry: Timestamp

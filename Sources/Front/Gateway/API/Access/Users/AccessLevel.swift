@@ -30,7 +30,6 @@ enum AccessLevel: String, CaseIterable {
         let assignment = RoleAssignment(application: application, role: roleSlug)
         guard let role = state.directory?.role(assignment)
         else { return "\(rawValue) stands for the role \(name), which does not exist" }
-        if let obstacle = assignment.upgradeObstacle(state) { return obstacle }
         if role.reach == .all, self != .clusterAuditor {
             return "\(rawValue) stands for the role \(name), which reaches all applications. "
                 + "Limit it first: daybook role update \(name) --reach own"
@@ -46,14 +45,6 @@ enum AccessLevel: String, CaseIterable {
         let first: RoleRow? = Directory.rolesWithReach(of: role.application)
             .first { $0.slug == roleSlug }
         return !Set(role.permissions).isSubset(of: first?.permissions ?? [])
-    }
-}
-
-extension RoleAssignment {
-    /// Why the role cannot be given yet; nil if it can. Older releases do not know the auditors' roles.
-    func upgradeObstacle(_ state: GatewayState) -> String? {
-        AuditorRole.slugs.contains(role) && state.logRules < (role == AuditorRole.slug ? .v6 : .v7)
-            ? "run `daybook upgrade finish` first" : nil
     }
 }
 

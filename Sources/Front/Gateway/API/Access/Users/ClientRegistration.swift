@@ -12,7 +12,7 @@ enum ClientRegistration {
         UserParameters.readContact(into: &change, stored: user, &request.parameters)
         request.parameters.readViews()
         try request.parameters.validate()
-        try authorize(user, state)
+        try authorize(user)
         // The leader decides whether this repeats a request, which then gets the first response.
         let isRepeated: Bool = user.records.contains(.client)
         let faults: [ParameterFault] = contactFaults(change)
@@ -31,7 +31,7 @@ enum ClientRegistration {
     static func check(_ credential: Credential, _ state: GatewayState) throws(Refusal) {
         let user: UserRow = try Self.user(of: credential, state)
         if user.records.contains(.client) { throw Refusal(.emailAlreadyRegistered) }
-        try authorize(user, state)
+        try authorize(user)
     }
 
     private static func user(
@@ -45,8 +45,8 @@ enum ClientRegistration {
     }
 
     /// Only users who never had a record may register. A client's request is left to the leader.
-    private static func authorize(_ user: UserRow, _ state: GatewayState) throws(Refusal) {
-        guard state.knowsOwners, !user.records.contains(.client) else { return }
+    private static func authorize(_ user: UserRow) throws(Refusal) {
+        guard !user.records.contains(.client) else { return }
         guard user.records.isEmpty else {
             throw Refusal(
                 .permissionDenied,

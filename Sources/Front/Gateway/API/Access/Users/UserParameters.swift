@@ -30,9 +30,6 @@ struct UserParameters {
         change.roles = Self.roles(&parameters, bytes, state)
         change.remembersMe = parameters.flag(.rememberMe)
         change.administersCluster = parameters.flag(.clusterAdministrator)
-        if change.administersCluster != nil {
-            AccessParameters.requireOwners(for: .clusterAdministrator, &parameters, state)
-        }
         let access: String? = parameters.text(.access)
         if let access { Self.readAccess(access, into: &change, stored: stored, &parameters, state) }
         hasAccess = access != nil
@@ -41,7 +38,7 @@ struct UserParameters {
     }
 
     /// The user that `users/create` makes of them, still without a password.
-    func newUser(_ state: GatewayState) -> UserRow {
+    func newUser() -> UserRow {
         var change = change
         // Without a record, an auditor would have to register as a client, and could then write.
         if change.records == nil,
@@ -57,12 +54,10 @@ struct UserParameters {
         row.records = change.records ?? []
         row.roles = change.roles ?? []
         row.remembersMe = change.remembersMe ?? false
-        if state.knowsOwners {
-            // An empty list of records keeps the user out on purpose.
-            if change.records == nil { row.standing.insert(.mayRegister) }
-            if change.administersCluster ?? false { row.standing.insert(.administersCluster) }
-            if change.hasAssignedRolesOnly ?? false { row.standing.insert(.assignedRolesOnly) }
-        }
+        // An empty list of records keeps the user out on purpose.
+        if change.records == nil { row.standing.insert(.mayRegister) }
+        if change.administersCluster ?? false { row.standing.insert(.administersCluster) }
+        if change.hasAssignedRolesOnly ?? false { row.standing.insert(.assignedRolesOnly) }
         return row
     }
 
@@ -128,13 +123,10 @@ struct UserParameters {
     }
 
     /// Reads a parameter that only `users/update` has.
-    mutating func readAssignedRolesOnly(_ parameters: inout ParameterReader, _ state: GatewayState)
-    {
+    mutating func readAssignedRolesOnly(_ parameters: inout ParameterReader) {
         guard let isOnly = parameters.flag(.assignedRolesOnly) else { return }
         change.hasAssignedRolesOnly = isOnly
-        if state.logRules < .v5 {
-            parameters.fault(.assignedRolesOnly, .notAllowed, "run `daybook upgrade finish` first")
-        } else if hasAccess {
+        if hasAccess {
             parameters.fault(.assignedRolesOnly, .notAllowed, "it cannot be combined with access")
         }
     }
@@ -143,10 +135,6 @@ struct UserParameters {
     mutating func readSubject(_ request: inout Request, _ state: GatewayState) throws(Refusal) {
         guard let subject = request.parameters.text(.ssoSubject) else { return }
         try ProviderRoutes.requireAdministrator(request)
-        guard state.logRules >= .v6 else {
-            return request.parameters.fault(
-                .ssoSubject, .notAllowed, "run `daybook upgrade finish` first")
-        }
         guard let directory = state.directory, let provider = directory.provider else {
             return request.parameters.fault(.ssoSubject, .notAllowed, "sign-in is not set up")
         }
@@ -187,9 +175,6 @@ struct UserParameters {
         }
         guard state.directory?.application(parts[0]) != nil else {
             return parameters.fault(.access, .unknownID, "there is no application \(parts[0])")
-        }
-        guard state.logRules >= .v5 else {
-            return parameters.fault(.access, .notAllowed, "run `daybook upgrade finish` first")
         }
         if let obstacle = level.obstacle(in: parts[0], state) {
             return parameters.fault(.access, .notAllowed, obstacle)
@@ -232,10 +217,6 @@ struct UserParameters {
                 application: String(parts[0]), role: String(parts[1]))
             guard state.directory?.role(role) != nil else {
                 parameters.fault(.roles, .unknownID, "no such role: \(name)")
-                return nil
-            }
-            if let obstacle = role.upgradeObstacle(state) {
-                parameters.fault(.roles, .notAllowed, obstacle)
                 return nil
             }
             if !roles.contains(role) { roles.append(role) }

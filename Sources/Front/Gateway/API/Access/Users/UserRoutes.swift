@@ -39,7 +39,7 @@ enum UserRoutes {
         let id = UserID(request.entropy().id)
         let given = UserParameters(of: id, &request.parameters, bytes, state)
         try request.parameters.validate()
-        return given.plan(.createUser(given.newUser(state)), &request, bytes, state)
+        return given.plan(.createUser(given.newUser()), &request, bytes, state)
     }
 
     static let read: Route = .init(
@@ -100,7 +100,7 @@ enum UserRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         let id: UserID = userID(&request.parameters, state)
         var given = UserParameters(of: id, &request.parameters, bytes, state)
-        given.readAssignedRolesOnly(&request.parameters, state)
+        given.readAssignedRolesOnly(&request.parameters)
         try given.readSubject(&request, state)
         let stops = request.parameters.flag(.stopAtLockout) ?? false
         let isSelfService =
