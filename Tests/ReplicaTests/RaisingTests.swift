@@ -142,6 +142,18 @@ struct RaisingTests {
         #expect(!node.disk.holds("event-that-goes") && node.disk.holds("event-that-stays"))
     }
 
+    @Test(arguments: [LogRules.v1, .v2])
+    func `a user who was deleted under older rules leaves the files`(rules: LogRules) throws {
+        var stopped = try ScriptedNode(members: 3, rules: rules)
+        try stopped.followChange(.createUser(UserRow(id: UserID(10), email: "ada@example.com")))
+        try stopped.followChange(.createUser(UserRow(id: UserID(11), email: "bob@example.com")))
+        try stopped.followChange(.deleteUser(UserID(10)))
+        #expect(stopped.disk.holds("ada@example.com"))
+        var node = try stopped.restartedAsLeader()
+        try node.run { !$0.disk.holds("ada@example.com") }
+        #expect(node.disk.holds("bob@example.com"))
+    }
+
     /// The step that a leader with the node's rules proposed for an erasure in the first segment.
     private static func erasureStep(of node: ScriptedNode) throws -> Records.Compaction {
         let segment = try #require(node.replica.catalogue.archive.segments.first)
@@ -236,6 +248,15 @@ extension ScriptedNode {
         let content = EventDraft.content(
             uniqueID: Array(id.utf8), note: 1, padding: 10, token: Self.administrator, hash: hash)
         try follow(.events, record: content.draft)
+    }
+
+    fileprivate mutating func followChange(_ change: DirectoryChange) throws {
+        let request = Identifier(high: 1, low: replica.catalogue.lastIndex.value)
+        var command: [UInt8] = []
+        DirectoryCommand(request: request, author: Self.administrator, change: .directory(change))
+            .append(to: &command)
+        let record = FiledRecord("users/update", subject: "", writtenBy: "test").stored
+        try follow(.directory, record: try #require(record), rest: command)
     }
 
     fileprivate mutating func followErasure(of id: String) throws {
