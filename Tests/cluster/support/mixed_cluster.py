@@ -140,7 +140,9 @@ class GrownStore(Mixed):
         for path in served.iterdir():
             shutil.move(path, self.directory)
         self.admin_token = self.admin_token_file.read_text().strip()
-        self.gateway_flags += ["--nodes", f"1={self.address(1)}"]
+        # The genesis has the first node's address at the time of the recording.
+        self.flags += ["--nodes", f"1={self.address(1)}"]
+        self.gateway_flags += self.flags[-2:]
         self.founders = [1]
         self.start_all()
         self.run("member", "move", "1", "--address", self.address(1))

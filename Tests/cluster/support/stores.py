@@ -42,6 +42,13 @@ class RecordedStore(Cluster):
         return (self.directory / name).read_text(encoding="utf-8").strip()
 
 
+def delete_readers(cluster: Cluster) -> None:
+    for row in cluster.call("GET", "/v1/cluster/subscriptions")["subscriptions"]:
+        cluster.call("DELETE", f"/v1/subscriptions/{row['name']}?application={row['application']}")
+    for row in cluster.call("GET", "/v1/sinks")["sinks"]:
+        cluster.run("sink", "delete", row["name"])
+
+
 def is_recording_removals(cluster: Cluster) -> bool:
     """Whether the nodes still record what was removed under rules without removal records."""
     return "recording earlier removals" in cluster.run("status", code=None).stdout

@@ -8,7 +8,7 @@ import pytest
 from support.outputs import download
 from support.releases import BY_VERSION, RELEASES
 from support.rotation import sample_marks
-from support.stores import RecordedStore
+from support.stores import RecordedStore, delete_readers
 from support.tar_exports import causes, expect_strict, labels
 from support.wire import event
 
@@ -47,10 +47,7 @@ class SignedStore(RecordedStore):
         replaced = self.run("history", "--json", "after-upgrade").rows[0]["sequence"]
         self.run("erase", old, "--reason", "request 2", "--wait")
         # The recorded readers are behind, so `latest` would wait for them.
-        for row in self.call("GET", "/v1/cluster/subscriptions")["subscriptions"]:
-            self.call("DELETE", f"/v1/subscriptions/{row['name']}?application={row['application']}")
-        for row in self.call("GET", "/v1/sinks")["sinks"]:
-            self.run("sink", "delete", row["name"])
+        delete_readers(self)
         self.run("compact", "--wait")
         return dict.fromkeys(erased, "erased") | {replaced: "compacted"}
 

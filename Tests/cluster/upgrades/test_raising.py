@@ -16,7 +16,7 @@ from support.program import daybook
 from support.promises import differences
 from support.releases import PREVIOUS, RELEASES, program
 from support.stored_files import plain_bytes
-from support.stores import APPLICATION, RecordedStore, is_recording_removals, read_rows
+from support.stores import APPLICATION, RecordedStore, delete_readers, is_recording_removals, read_rows
 from support.wire import event
 
 OLDER = RELEASES[:-1]
@@ -117,11 +117,9 @@ def test_a_majority_raises_its_store_and_other_nodes_follow(start_cluster, relea
 
 def stop_in(work, cluster):
     """Kills all servers while they write the outputs of a compaction or an erasure."""
-    # Until the upgrade is finished, `latest` does not compact if there are readers.
-    for row in cluster.call("GET", "/v1/cluster/subscriptions")["subscriptions"]:
-        cluster.call("DELETE", f"/v1/subscriptions/{row['name']}?application={row['application']}")
-    for row in cluster.call("GET", "/v1/sinks")["sinks"]:
-        cluster.call("DELETE", f"/v1/sinks/{row['name']}")
+    # Until the upgrade is finished, `latest` does not compact if there are readers. Rules 2 have none.
+    if cluster.status()["upgrade"]["rules"] > 2:
+        delete_readers(cluster)
     cluster.append(event("revised", application=APPLICATION, notes=[note]) for note in (DOOMED, "stays"))
     outputs = Breakpoint(cluster.directory, "write", "0*.*.segment*")
     # These are a majority, so that the step stays open.
