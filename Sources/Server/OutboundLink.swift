@@ -64,6 +64,11 @@ final class OutboundLink {
         state = .waiting(until: .zero)
     }
 
+    /// The peer's protocol, if the last attempt failed because this release no longer speaks it.
+    var retiredProtocol: UInt64? {
+        failure.flatMap { HandshakeRefusal.retiredProtocol(in: $0.reason) }
+    }
+
     /// When something is due that no readiness tells.
     var nextAttempt: Instant {
         if case .waiting(let until) = state { return until }

@@ -360,14 +360,21 @@ import Testing
         #expect(cluster.client.isIdle)
     }
 
+    private func emptySlice(id: UInt64) -> [UInt8] {
+        var payload: [UInt8] = []
+        Slice(head: RowsHead(id: id, outcome: .found)).append(to: &payload)
+        return payload
+    }
+
     private func scan(
         _ cluster: inout ScriptedCluster, _ exchange: UInt64, waits: Bool = false,
         _ consistency: Query.Consistency = .linearizable
     ) {
-        let page = PageRequest(
-            from: Sequence(1), until: nil, filter: EventFilter(), byteLimit: 100, waits: waits)
+        var page = SliceRequest(
+            from: Sequence(1), until: nil, form: .rows, byteLimit: 100, filter: EventFilter())
+        page.waits = waits
         cluster.client.query(
-            consistency, .page(page), exchange: ExchangeID(exchange), now: cluster.now)
+            consistency, .slice(page), exchange: ExchangeID(exchange), now: cluster.now)
     }
 
     @Test func `pages take turns, and hold up neither other reads nor those that wait for news`()
@@ -383,7 +390,7 @@ import Testing
         // Nobody waits for the first any more, but the node is at work on it.
         cluster.client.abandon(ExchangeID(1))
         #expect(cluster.turn().isEmpty)
-        let found = rows(.found, id: 1)
+        let found = emptySlice(id: 1)
         try cluster.client.rows(0..<found.count, found.span, from: NodeID(1))
         #expect(cluster.turn().count == 1)
     }
@@ -406,7 +413,7 @@ import Testing
         #expect(cluster.turn().count == 1)
         cluster.append("a", exchange: 3)
         #expect(cluster.turn(after: 200).count == 1)
-        let found = rows(.found, id: 1)
+        let found = emptySlice(id: 1)
         try cluster.client.rows(0..<found.count, found.span, from: NodeID(1))
         #expect(cluster.turn().isEmpty)
         #expect(cluster.client.nextDeadline() == cluster.now.advanced(byNanoseconds: 200))

@@ -108,13 +108,13 @@ struct ClusterRequestTests {
     @Test func `a piece of a node's files is asked of that node, and answered as it comes`() throws
     {
         var cluster = ScriptedCluster()
-        cluster.client.opened(NodeID(2), speaking: 3...4)
         let exchange = ExchangeID(9)
-        cluster.client.fetch(.manifest, from: NodeID(2), exchange: exchange, now: cluster.now)
+        let item = FetchItem.chunkDigests(SegmentName(firstIndex: LogIndex(1), generation: 0))
+        cluster.client.fetch(item, from: NodeID(2), exchange: exchange, now: cluster.now)
         let frame = try #require(cluster.client.frames.last)
         #expect(frame.node == NodeID(2) && frame.bytes[4] == FrameKind.fetch.rawValue)
         let asked = try Fetch(Frame.headerByteCount..<frame.bytes.count, frame.bytes.span)
-        #expect(asked.item == .manifest)
+        #expect(asked.item == item)
         var payload: [UInt8] = []
         Fetched(id: asked.id, outcome: .found, bytes: [1, 2]).append(to: &payload)
         try cluster.client.fetched(

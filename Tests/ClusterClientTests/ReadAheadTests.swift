@@ -178,15 +178,4 @@ private struct SpreadRead {
         let starts = read.open.map(\.request.from.value)
         #expect(starts == [0, 100_000, 200_000, 300_000])
     }
-
-    @Test func `only gateways of protocol 8 hear of several readers`() throws {
-        var status = NodeStatus(node: NodeID(1))
-        (status.serves, status.readerCount) = (true, 8)
-        for (version, count) in [(PeerVersion.v7, 1), (.v8, 8)] {
-            var payload: [UInt8] = []
-            status.append(to: &payload, speaking: version)
-            let decoded = try NodeStatus(0..<payload.count, payload.span)
-            #expect(decoded.serves && decoded.readerCount == count)
-        }
-    }
 }

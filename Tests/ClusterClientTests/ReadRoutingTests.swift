@@ -24,6 +24,22 @@ import Testing
         #expect(staleRead(&cluster) == [3])
     }
 
+    @Test func `a node of the previous release gets no search for whole words`() {
+        var cluster = ScriptedCluster(open: [])
+        for node in [1, 2] as [UInt32] { cluster.client.opened(NodeID(node), speaking: 3...10) }
+        cluster.lead(1, term: 1)
+        cluster.follow(2)
+        var slice = SliceRequest(
+            from: .zero, until: nil, form: .rows, byteLimit: 100, filter: EventFilter())
+        slice.filter.search = TextCondition(term: "ann", in: .all, wordEnds: .both)
+        cluster.client.query(.stale, .slice(slice), exchange: ExchangeID(7), now: cluster.now)
+        #expect(cluster.turn().isEmpty)
+        #expect(cluster.delivered() == ["7 unspoken"])
+        cluster.client.opened(NodeID(2))
+        cluster.client.query(.stale, .slice(slice), exchange: ExchangeID(8), now: cluster.now)
+        #expect(cluster.turn().map(\.node) == [2])
+    }
+
     @Test func `no read goes to a node that lacks a known erasure`() {
         var cluster = ScriptedCluster()
         cluster.follow(2, applied: 6)

@@ -13,13 +13,13 @@ import Testing
     private static let sizeOf31 = Fetched(id: 0, outcome: .found, bytes: [31, 0, 0, 0, 0, 0, 0, 0])
 
     private static func node(
-        _ id: UInt32, signed: UInt64, hasKey: Bool = true, version: UInt16 = 6
+        _ id: UInt32, signed: UInt64, hasKey: Bool = true
     ) -> ClusterClient.Node {
         var status = NodeStatus(node: NodeID(id))
         status.checkpointSize = signed
-        if version >= 6 { status.signing = SigningStatus(keyID: hasKey ? 7 : nil) }
+        status.signing = SigningStatus(keyID: hasKey ? 7 : nil)
         var node = ClusterClient.Node(id: NodeID(id))
-        (node.isOpen, node.status, node.versions) = (true, status, 3...version)
+        (node.isOpen, node.status, node.versions) = (true, status, PeerVersion.spoken)
         return node
     }
 
@@ -65,14 +65,5 @@ import Testing
             return fetch.next(nodes, leader: Self.leader, now: Self.later)
         }
         #expect(steps == [.wait, .ask(NodeID(2), .checkpoint)])
-    }
-
-    @Test func `an older leader is held to the largest size that a node reports`() {
-        let nodes = [Self.node(1, signed: 21, version: 5), Self.node(2, signed: 31, version: 5)]
-        var fetch = Self.fetch(.checkpoint)
-        let first = fetch.next(nodes, leader: Self.leader, now: Self.now)
-        let result = fetch.take(Self.checkpoint(21), to: .checkpoint, now: Self.now)
-        let last = fetch.next(nodes, leader: Self.leader, now: Self.deadline)
-        #expect(first == .ask(Self.leader, .checkpoint) && result == nil && last == .finish(nil))
     }
 }

@@ -11,7 +11,7 @@ import Testing
 struct ClusterCommandTests {
     @Test func `the status names the log's rules, and who keeps it from newer ones`() {
         var client: ClusterClient = .connected()
-        client.opened(NodeID(2), speaking: 3...3)
+        client.opened(NodeID(2), speaking: 10...10)
         client.lost(NodeID(3))
         func lead(rules: LogRules) {
             var status = NodeStatus(node: NodeID(1))

@@ -69,18 +69,6 @@ struct ExportRunTests {
         }
     }
 
-    @Test func `with older nodes an export claims no count, and a history is refused`() {
-        var history: ExportRun = makeRun(.history)
-        var newest: ExportRun = makeRun(.newest, from: 5)
-        let outcomes: [Bool] = [history.fallBack(), newest.fallBack(), newest.fallBack()]
-        #expect(outcomes == [false, true, false])
-        let request: SliceRequest = newest.request(reach: .all)
-        #expect(request.form == .rows && request.from == Sequence(5) && newest.leftOut == nil)
-        var file = EventExport(.csv, ofAdministration: false)
-        file.report(newest.leftOut)
-        #expect(file.summary.hasSuffix("did not count removed revisions"))
-    }
-
     @Test func `a slice without its counts is malformed`() {
         var run: ExportRun = makeRun(.all)
         let rows: [UInt8]? = run.take(Slice(head: RowsHead(id: 1, outcome: .found)))

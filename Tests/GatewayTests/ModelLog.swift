@@ -73,14 +73,11 @@ struct ModelLog {
     mutating func answer(_ search: inout SearchRun) -> Bool {
         switch search.question {
         case .slice(let request): return search.take(answer(request))
-        case .page(let page):
-            let (head, lines) = answer(page)
-            return search.take(head, lines)
         case .event: preconditionFailure("a search for one event")
         }
     }
 
-    /// The response of a node that can read in both directions.
+    /// The response of a node.
     private mutating func answer(_ request: SliceRequest) -> Slice {
         let until = min(Int((request.until?.value).map { Int(clamping: $0) } ?? .max), events.count)
         var rest = min(Int(request.from.value), until)..<until
@@ -109,26 +106,6 @@ struct ModelLog {
 
     private static func time(_ minutes: Int) -> Timestamp {
         Timestamp(microseconds: (1_795_478_400 + Int64(minutes) * 60) * 1_000_000)
-    }
-
-    /// The response of an older node, which serves pages instead of slices.
-    private mutating func answer(_ page: PageRequest) -> (RowsHead, [UInt8]) {
-        var head = RowsHead(id: 1, outcome: .found)
-        head.end = Sequence(UInt64(events.count))
-        let until = min(page.until ?? head.end, head.end)
-        guard page.from < until else {
-            head.next = page.from
-            return (head, [])
-        }
-        let sequences = 1 + random.below(pageSequences)
-        head.next = min(page.from.advanced(by: sequences), until)
-        var lines: [UInt8] = []
-        let end = min(Int(page.filter.newestBefore?.value ?? 0), events.count)
-        for place in Int(page.from.value)..<Int(head.next.value)
-        where isNewest(place, before: end) && isWanted(events[place], page.filter) {
-            lines += row(place)
-        }
-        return (head, lines)
     }
 
     private func row(_ place: Int) -> [UInt8] {

@@ -73,12 +73,6 @@ struct QueryRouteTests {
         }
     }
 
-    @Test func `a search with a query does not fall back to the pages of an older node`() throws {
-        var run: SearchRun = try search(["q": #""a""#])
-        let fallsBack: Bool = run.fallBack()
-        #expect(!fallsBack)
-    }
-
     @Test(arguments: ["soon", "2026-11-24", "1969-12-31T23:59:59Z", "9999-12-31T23:59:59-23:59"])
     func `query_time is an exact time since 1970`(text: String) throws {
         var gateway = TestGateway()
@@ -122,7 +116,7 @@ struct QueryRouteTests {
     {
         var driver = try ReplayDriver("/v1/events?follow=true&newest=0&q=a")
         driver.start()
-        #expect(driver.query?.slice.filter.spoken == .v6)
+        #expect(driver.query?.slice.filter.query != nil)
     }
 
     @Test func `streams that share a read get the events of their own queries`() throws {

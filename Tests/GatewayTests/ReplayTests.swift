@@ -168,17 +168,11 @@ import Testing
         #expect(driver.body.hasPrefix("{\"events\":[\n],\"sequence\":6,"))
     }
 
-    @Test func `an export falls back once for an older leader, and a replay is refused`() throws {
-        let older: ReadInput = .sliceUnsupported
-        var export = try ReplayDriver("/v1/export?format=ndjson")
-        export.start()
-        #expect(export.query?.slice.form == .export)
-        #expect(export.step(older) == ["query"])
-        #expect(export.query?.slice.form == .rows)
-        #expect(export.step(older) == ["cancel", "refuse notReady"])
-        var replay = try ReplayDriver("/v1/events")
-        replay.start()
-        #expect(replay.step(older) == ["cancel", "refuse notReady"])
+    @Test(arguments: ["/v1/export?format=ndjson", "/v1/events"])
+    func `a read that the leader's release does not know is refused`(target: String) throws {
+        var driver = try ReplayDriver(target)
+        driver.start()
+        #expect(driver.step(.sliceUnsupported) == ["cancel", "refuse notReady"])
     }
 
     @Test(arguments: ["/v1/export?format=ndjson", "/v1/events?include_removed=true"])

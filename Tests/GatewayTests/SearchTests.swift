@@ -18,8 +18,6 @@ struct SearchTests {
         var term: String?
         var size = 50
         var counts = false
-        /// The node that leads runs the last release.
-        var isOlder = false
         /// Slices within the seconds that a request may take.
         var slicesInTime = Int.max
     }
@@ -37,10 +35,6 @@ struct SearchTests {
                         filters: ["finished", "since:2026-11-24T00:10:00Z"], size: 1_000,
                         counts: true))
             }
-        }
-        for var way in ways {
-            way.isOlder = true
-            ways.append(way)
         }
         return ways
     }()
@@ -61,15 +55,13 @@ struct SearchTests {
         }
     }
 
-    @Test(arguments: ["asc", "desc"], [false, true])
-    func `what is too much for one request is told, and cursors go on`(
-        order: String, isOlder: Bool
-    ) throws {
+    @Test(arguments: ["asc", "desc"])
+    func `what is too much for one request is told, and cursors go on`(order: String) throws {
         for seed in UInt64(0)..<2 {
             var log = ModelLog(seed: seed, count: 3_000)
             log.pageSequences = 2
             let way = Way(
-                order: order, filters: ["running"], size: 1_000, counts: true, isOlder: isOlder)
+                order: order, filters: ["running"], size: 1_000, counts: true)
             let expected = log.search(way.filters, nil, "sequence", order)
             let answers = try ask(way, of: &log, appending: 2)
             #expect(answers.flatMap(\.sequences) == expected)
@@ -89,7 +81,7 @@ struct SearchTests {
         #expect(shares.allSatisfy { $0.map { 0 < $0 && $0 < 1 } ?? true }, "\(shares)")
     }
 
-    @Test(arguments: ["asc", "desc"], [false, true])
+    @Test(arguments: ["asc", "desc"])
     func `a search that may take so many seconds tells then how far it is`(
         order: String, counts: Bool
     ) throws {
@@ -118,14 +110,14 @@ struct SearchTests {
         #expect(counts.last == expected)
     }
 
-    @Test(arguments: ["asc", "desc"], [false, true])
-    func `a sort that is cut short is sorted stretch by stretch, and loses nothing`(
-        order: String, isOlder: Bool
-    ) throws {
+    @Test(arguments: ["asc", "desc"])
+    func `a sort that is cut short is sorted stretch by stretch, and loses nothing`(order: String)
+        throws
+    {
         var log = ModelLog(seed: 6, count: 3_000)
         log.pageSequences = 2
         let way = Way(
-            sort: "start_time", order: order, size: 30, counts: true, isOlder: isOlder)
+            sort: "start_time", order: order, size: 30, counts: true)
         let expected = log.search([], nil, "start_time", order)
         let answers = try ask(way, of: &log, appending: 1)
         let found = answers.flatMap(\.sequences)
@@ -161,23 +153,6 @@ struct SearchTests {
             #expect(answer.sequences == Array(expected[start..<end]), "\(way), page \(number)")
             #expect((answer.next == nil) == (end == expected.count))
         }
-    }
-
-    @Test(arguments: ways.indices)
-    func `cursors go on whichever release the next leader runs`(place: Int) throws {
-        var way = Self.ways[place]
-        way.size = 20
-        var log = ModelLog(seed: 5, count: 2_500)
-        log.pageSequences = 3
-        let expected = log.search(way.filters, way.term, way.sort, way.order)
-        var answers = [try ask(way, of: &log, more: [:])]
-        while let next = answers.last?.next {
-            log.append()
-            // An older node sorts no further what this release began to sort from the end.
-            if way.sort != "start_time" || way.isOlder { way.isOlder.toggle() }
-            answers.append(try ask(way, of: &log, more: ["page.after": "\"\(next)\""]))
-        }
-        #expect(answers.flatMap(\.sequences).sorted() == expected.sorted())
     }
 
     @Test func `rows that page_number passes by stay passed by behind a cursor`() throws {
@@ -349,10 +324,6 @@ struct SearchTests {
         guard case .readLog(var search as SearchRun) = gateway.admit(request(way, more)).admission
         else {
             throw Unexpected()
-        }
-        if way.isOlder {
-            let isKnown = search.fallBack()
-            #expect(isKnown)
         }
         var sliceCount = 0
         while !search.isOver {

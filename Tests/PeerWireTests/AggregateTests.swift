@@ -137,7 +137,7 @@ import Times
     }
 
     @Test(arguments: UInt64(0)..<12)
-    func `without percentiles the other figures stay, also if a node sends bins`(_ seed: UInt64)
+    func `without percentiles the other figures stay`(_ seed: UInt64)
         throws
     {
         var random = RandomSource(seed: seed)
@@ -146,9 +146,7 @@ import Times
         var reduced = full
         reduced.hasPercentiles = false
         #expect(Self.encoded(events[...], reduced).count < Self.encoded(events[...], full).count)
-        var aggregate = try Self.merged([events[..<300]], reduced)
-        let older = Self.encoded(events[300...], full)
-        try aggregate.merge(older.span)
+        let aggregate = try Self.merged([events[..<300], events[300...]], reduced)
         var expected = Self.figures(try Self.merged([events[...]], full))
         for name in expected.keys { expected[name]?.percentiles = [nil, nil] }
         #expect(Self.figures(aggregate) == expected)
@@ -212,17 +210,17 @@ import Times
     }
 
     @Test func `values beyond the limit count in the total, and each takes little memory`() throws {
-        let events: [Event] = (0..<EventSums.valueLimit + 2).map {
+        let events: [Event] = (0..<ValueGroups.valueLimit + 2).map {
             let run = CountedRun(
                 sequence: Sequence(UInt64($0)), startedAt: .absent, duration: 5, isFailed: false)
-            return (run, ["h\($0 % (EventSums.valueLimit + 1))"])
+            return (run, ["h\($0 % (ValueGroups.valueLimit + 1))"])
         }
         let aggregate: Aggregate = try Self.merged([events[..<9], events[9...]], Self.grouping(4))
         let values: ValueGroups = aggregate.values[0]
-        #expect(values.hasOverflowed && values.count == EventSums.valueLimit)
+        #expect(values.hasOverflowed && values.count == ValueGroups.valueLimit)
         #expect(aggregate.table[values.group(at: 0)].count == 2)
         #expect(Int(aggregate.total()[0].count) == events.count)
-        #expect(aggregate.heldBytes < 256 * EventSums.valueLimit)
+        #expect(aggregate.heldBytes < 256 * ValueGroups.valueLimit)
     }
 
     @Test(arguments: UInt64(0)..<12)
@@ -235,6 +233,5 @@ import Times
         var cursor = ByteCursor(0..<bytes.count)
         let read = try SliceRequest(&cursor, bytes.span)
         #expect(read == request)
-        #expect(request.form.spoken == .v6)
     }
 }

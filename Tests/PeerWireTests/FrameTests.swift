@@ -158,7 +158,7 @@ import Testing
 
     private func other(
         role: PeerRole = .node, cluster: UInt64 = 1, node: NodeID? = NodeID(2),
-        versions: ClosedRange<UInt16> = 3...3
+        versions: ClosedRange<UInt16> = 3...10
     ) -> Handshake {
         Handshake(
             role: role, clusterID: Identifier(high: cluster, low: 2), node: node,
@@ -168,7 +168,31 @@ import Testing
     @Test func `a member and a gateway of the same cluster are talked to`() {
         #expect(mine.objection(to: other()) == nil)
         #expect(mine.objection(to: other(role: .gateway, node: nil)) == nil)
-        #expect(mine.objection(to: other(versions: 1...9)) == nil)
+        #expect(mine.objection(to: other(versions: 1...99)) == nil)
+    }
+
+    @Test(arguments: [PeerRole.node, .gateway], LogRules.allCases)
+    func `a server of protocol 9 is refused with the remedy`(role: PeerRole, rules: LogRules) throws
+    {
+        let old = other(role: role, node: role == .node ? NodeID(2) : nil, versions: 3...9)
+        let reason = try #require(mine.under(rules).objection(to: old))
+        #expect(reason.hasPrefix(role == .node ? "node 2 speaks" : "the gateway speaks"))
+        #expect(reason.contains(": stop all servers, install"))
+        #expect(old.common == nil)
+    }
+
+    @Test func `the refusal by a node of protocol 9 gets the remedy in place of its advice`() {
+        // The words of release 0.6.0.
+        let fact = "node 2 speaks protocol version 9, and the others need 10: "
+        let refusal = HandshakeRefusal(.other, fact + "start it with the release that they run")
+        #expect(refusal.explanation == fact + PeerVersion.restartRemedy)
+        #expect(HandshakeRefusal.retiredProtocol(in: refusal.explanation) == 9)
+    }
+
+    @Test func `the previous release is told to upgrade alone once the rules are raised`() throws {
+        let reason = try #require(mine.under(.newest).objection(to: other()))
+        #expect(reason.hasSuffix("start it with the release that they run"))
+        #expect(HandshakeRefusal(.other, reason).explanation == reason)
     }
 
     @Test func `objections name what differs`() {
@@ -177,7 +201,7 @@ import Testing
             (
                 other(versions: (newest + 1)...(newest + 2)),
                 "node 1 speaks protocol version \(newest), and the others need \(newest + 1)"
-            ), (other(versions: 1...1), "node 2 speaks protocol version 1, and the others need 3"),
+            ), (other(versions: 1...1), "node 2 speaks protocol version 1, and the others need 10"),
             (other(cluster: 9), "cluster"), (other(node: nil), "without an id"),
             (other(node: NodeID(1)), "node id 1 is mine"),
         ] {
@@ -204,7 +228,7 @@ import Testing
         let newest = PeerVersion.newest.rawValue
         #expect(PeerVersion(common: 1...(newest + 9)) == .newest)
         #expect(PeerVersion(common: (newest + 1)...(newest + 9)) == nil)
-        #expect(PeerVersion(common: 1...2) == nil)
+        #expect(PeerVersion(common: 1...9) == nil)
     }
 
     @Test func `a refusal carries its reason, and damage is no crash`() {
@@ -229,7 +253,7 @@ import Testing
         #expect(Knock(hello) == knock)
         let receiver = Handshake(
             role: .node, clusterID: cluster, node: NodeID(3), incarnation: cluster)
-        #expect(receiver.objection(to: hello) == HandshakeRefusal.withoutID)
+        #expect(receiver.objection(to: hello) == "a node without an id")
         #expect(Knock(receiver) == nil)
         for ids in [Identifier(high: 0, low: 3), Identifier(high: 2, low: .max)] {
             #expect(
@@ -245,10 +269,8 @@ import Testing
             .init(address: "10.0.0.1", node: NodeID(2)), .init(address: "::1", node: nil),
         ]
         (status.host.disabledUnit, status.host.unresolvedAddresses) = ("daybook-node", ["db2:7401"])
-        for (version, expected) in [(PeerVersion.v9, HostCondition()), (.v10, status.host)] {
-            let payload = Sample.written { status.append(to: &$0, speaking: version) }
-            #expect(try NodeStatus(0..<payload.count, payload.span).host == expected)
-        }
+        let payload = Sample.written { status.append(to: &$0) }
+        #expect(try NodeStatus(0..<payload.count, payload.span).host == status.host)
     }
 
     @Test func `a node says in its hello what it has on disk`() throws {

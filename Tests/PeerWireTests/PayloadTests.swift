@@ -34,14 +34,12 @@ import Testing
     }
 
     /// An append may end behind any entry; what it says of itself is in its frame. Others may end
-    /// where those of an older version do.
+    /// before an optional part.
     private static func boundaries(of sample: Sample) -> [Int] {
         switch sample.kind {
         case .appendRequest: [44, 44 + Sample.entries[0].bytes.count]
         case .status:
-            [PeerVersion.v3, .v4, .v5].map { version in
-                Sample.written { Sample.status.append(to: &$0, speaking: version) }.count
-            } + [
+            [
                 sample.payload.count
                     - Sample.written { Sample.status.columns?.append(to: &$0) }.count
             ]
@@ -50,7 +48,6 @@ import Testing
             [sample.payload.count - 8 - Sample.reach.application.count]
         // Under older rules a report ends before its amount.
         case .compactionReport where sample.payload.first == 11: [sample.payload.count - 16]
-        case .nodeHealth: [Sample.written { Sample.health.append(to: &$0, speaking: .v3) }.count]
         default: []
         }
     }

@@ -36,7 +36,7 @@ struct RecordedFramesTests {
         version: PeerVersion
     ) throws {
         for frame in try Self.frames(of: version) {
-            let again = try Self.again(frame.kind, frame.payload, speaking: version)
+            let again = try Self.again(frame.kind, frame.payload)
             #expect(again == frame.payload, "\(frame.kind)")
         }
     }
@@ -44,24 +44,18 @@ struct RecordedFramesTests {
     @Test(arguments: released)
     func `frames of every kind of an older version are recorded`(version: PeerVersion) throws {
         let kinds = Set(try Self.frames(of: version).map(\.kind))
-        // Version 5 added these two, but sends them only for a directory longer than a frame and
-        // for a log that differs from the majority's. The recorder causes neither.
-        var absent: Set<FrameKind> = [.directoryPart, .sealRequest]
-        // From rules 4 on, lease requests replace the uses of subscriptions.
-        if version != .v5 { absent.insert(.subscriptionUses) }
-        if version < .v6 { absent.formUnion([.probe, .fitnessReport, .gatewayPresence]) }
-        if version < .v6 { absent.insert(.leaseRequests) }
-        if version < .v8 { absent.insert(.tokenReset) }
-        // The recorder crashes no node.
-        absent.insert(.readCrashed)
-        let last = version <= .v5 ? FrameKind.directoryPart.rawValue : .max
-        let known = Set((0...last).compactMap { FrameKind(rawValue: $0) }).subtracting(absent)
+        // The recorder causes no directory longer than a frame, no log that differs from the
+        // majority's and no crash. Lease requests have replaced the uses of subscriptions.
+        let absent: Set<FrameKind> = [
+            .directoryPart, .sealRequest, .readCrashed, .subscriptionUses,
+        ]
+        let known = Set((0...UInt8.max).compactMap { FrameKind(rawValue: $0) }).subtracting(absent)
         #expect(kinds == known)
     }
 
-    /// Reads the payload and writes what it says for who speaks `version`.
+    /// Reads the payload and writes it again.
     private static func again(
-        _ kind: FrameKind, _ payload: [UInt8], speaking version: PeerVersion
+        _ kind: FrameKind, _ payload: [UInt8]
     ) throws -> [UInt8] {
         let (range, bytes) = (0..<payload.count, payload.span)
         var cursor = ByteCursor(range)
@@ -79,15 +73,10 @@ struct RecordedFramesTests {
             }
         case .nodeHealth:
             let read = try NodeHealth(&cursor, bytes)
-            // Version 3 had no clock: one is not written for it.
-            let clock = read.clock ?? Timestamp(microseconds: 7)
-            var health = NodeHealth(
-                disk: read.disk, clock: clock, tree: read.tree, agreed: read.agreed)
-            (health.archive, health.report, health.keyID) = (read.archive, read.report, read.keyID)
-            return Sample.written { health.append(to: &$0, speaking: version) }
+            return Sample.written { read.append(to: &$0) }
         case .status:
             let read = try NodeStatus(range, bytes)
-            return Sample.written { read.append(to: &$0, speaking: version) }
+            return Sample.written { read.append(to: &$0) }
         case .fetch:
             let read = try Fetch(range, bytes)
             return Sample.written { read.append(to: &$0) }

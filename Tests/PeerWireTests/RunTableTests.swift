@@ -104,7 +104,7 @@ struct RunTableTests {
         request.append(to: &bytes)
         var cursor = ByteCursor(0..<bytes.count)
         let read = try SliceRequest(&cursor, bytes.span)
-        #expect(read == request && request.form.spoken == .v6)
+        #expect(read == request)
 
         bytes = []
         request.runs.append(to: &bytes)

@@ -49,6 +49,9 @@ struct Sample: Sendable {
         status.storage.compaction.total.bytesAfter = 8
         status.storage.compaction.stage = .withheld
         status.storage.compaction.isSettled = false
+        status.storage.compaction.figures.expired = 3
+        status.shortage = RoomShortage(work: .erasure, byteCount: 5)
+        status.readerCount = 8
         status.storage.compaction.holds = 4
         status.storage.compaction.caseHolds = 2
         status.rules = RulesInForce(.v2, since: LogIndex(4))
@@ -102,15 +105,16 @@ struct Sample: Sendable {
         filter.state = .finished
         filter.search = TextCondition(term: "Naïve", in: [.notes, .uniqueID])
         filter.newestBefore = Sequence(12)
-        let page = PageRequest(
-            from: Sequence(3), until: Sequence(9), filter: filter, byteLimit: 77, waits: true)
-        let open = PageRequest(
-            from: .zero, until: nil, filter: EventFilter(), byteLimit: 1, waits: false)
+        var page = SliceRequest(
+            from: Sequence(3), until: Sequence(9), form: .rows, byteLimit: 77, filter: filter)
+        page.waits = true
+        let open = SliceRequest(
+            from: .zero, until: nil, form: .rows, byteLimit: 1, filter: EventFilter())
         var bounded = open
         bounded.filter.reach = reach
         return [
-            Query(id: 1, consistency: .linearizable, subject: .page(page)),
-            Query(id: 2, consistency: .after(Sequence(4)), subject: .page(open)),
+            Query(id: 1, consistency: .linearizable, subject: .slice(page)),
+            Query(id: 2, consistency: .after(Sequence(4)), subject: .slice(open)),
             Query(
                 id: 3, consistency: .stale,
                 subject: .event(
@@ -118,7 +122,7 @@ struct Sample: Sendable {
             Query(
                 id: 4, consistency: .linearizable,
                 subject: .event(uniqueID: [0x61], revision: nil, history: true)),
-            Query(id: 5, consistency: .linearizable, subject: .page(bounded)),
+            Query(id: 5, consistency: .linearizable, subject: .slice(bounded)),
             Query(
                 id: 6, consistency: .linearizable,
                 subject: .event(uniqueID: [0x61], revision: nil, history: true, reach: reach)),

@@ -69,6 +69,6 @@ import Times
         words.require(try Self.expression("host:a OR ann"))
         parts.require(try Self.expression("*ann*"))
         term.search = TextCondition(erasing: "ann*")
-        #expect([words.spoken, parts.spoken, term.spoken] == [.v11, .v6, .v11])
+        #expect([words.spoken, parts.spoken, term.spoken] == [.v11, .v10, .v11])
     }
 }

@@ -68,8 +68,7 @@ struct ArchiveRepairTests {
         let job = FetchJob(
             destination: .peer(NodeID(2)), fetch: Fetch(id: 1, item: .chunk(name, number: 0)),
             catalogue: node.replica.catalogue,
-            standing: LogStanding(term: Term(1), leads: true, last: .zero), committed: .zero,
-            speaking: .newest)
+            standing: LogStanding(term: Term(1), leads: true, last: .zero))
         var frame: [UInt8] = []
         let finding = try #require(job.run(ArchiveSource(disk: node.disk), into: &frame))
         let answer = try Fetched(Frame.headerByteCount..<frame.count, frame.span)
@@ -94,8 +93,7 @@ struct ArchiveRepairTests {
                 fetch: Fetch(
                     id: 1, item: inParts ? .stateTablePart(seal, from: 0) : .stateTable(seal)),
                 catalogue: node.replica.catalogue,
-                standing: LogStanding(term: Term(1), leads: true, last: .zero), committed: .zero,
-                speaking: .newest)
+                standing: LogStanding(term: Term(1), leads: true, last: .zero))
             var frame: [UInt8] = []
             let finding = job.run(ArchiveSource(disk: node.disk), into: &frame)
             return (try Fetched(Frame.headerByteCount..<frame.count, frame.span), finding)

@@ -157,12 +157,22 @@ struct CompactionMajorityTests {
         #expect(node.replica.archive.fetches.map(\.segment.digest) == [other])
     }
 
+    private func onlyPart(of manifest: [UInt8]) -> [UInt8] {
+        var bytes: [UInt8] = []
+        FilePart(
+            digest: Digest(Array(manifest.suffix(Digest.byteCount))),
+            byteCount: UInt64(manifest.count), bytes: manifest
+        ).append(to: &bytes)
+        return bytes
+    }
+
     /// Answers the question for a manifest with one in which the first segment is that output.
     private func giveManifest(
         _ node: inout ScriptedNode, output: Digest, _ open: OpenCompaction
     ) throws {
         let asked = try #require(
-            try fetches(&node).first { $0.fetch.item == .manifest }, "no manifest is asked for")
+            try fetches(&node).first { $0.fetch.item == .manifestPart(from: 0) },
+            "no manifest is asked for")
         var manifest = node.replica.catalogue.archive
         let input = manifest.segments[0]
         manifest.replace(
@@ -177,8 +187,10 @@ struct CompactionMajorityTests {
                     stateTable: input.stateTable)
             ], through: open.index)
         var answer: [UInt8] = []
-        Fetched(id: asked.fetch.id, outcome: .found, bytes: manifest.encoded(node.hash))
-            .append(to: &answer)
+        Fetched(
+            id: asked.fetch.id, outcome: .found, bytes: onlyPart(of: manifest.encoded(node.hash))
+        )
+        .append(to: &answer)
         node.replica.receive(
             .fetched, 0..<answer.count, in: answer.span, from: asked.to, &node.current)
         node.turn()
@@ -226,7 +238,7 @@ struct CompactionMajorityTests {
         }
         node.pass(2_000)
         let next = try fetches(&node).map(\.fetch.item)
-        #expect(next == [.manifest] && node.replica.archive.fetches.isEmpty)
+        #expect(next == [.manifestPart(from: 0)] && node.replica.archive.fetches.isEmpty)
     }
 
     @Test func `peers are asked for the outputs in turn, for the leader may lack them too`() throws
@@ -246,7 +258,7 @@ struct CompactionMajorityTests {
             var answer: [UInt8] = []
             Fetched(
                 id: question.fetch.id, outcome: .found,
-                bytes: node.replica.catalogue.archive.encoded(node.hash)
+                bytes: onlyPart(of: node.replica.catalogue.archive.encoded(node.hash))
             ).append(to: &answer)
             node.replica.receive(
                 .fetched, 0..<answer.count, in: answer.span, from: question.to, &node.current)

@@ -45,12 +45,12 @@ struct CompactionTests {
             filter.resources = .all
             node.query(
                 901,
-                .page(
-                    PageRequest(
-                        from: from, until: nil, filter: filter, byteLimit: .max, waits: false)))
+                .slice(
+                    SliceRequest(
+                        from: from, until: nil, form: .rows, byteLimit: .max, filter: filter)))
             node.turn()
             for job in node.reads { from = job.head.next }
-            lines += try #require(try node.texts().first).lines
+            lines += try #require(try node.sliceLines().first)
         }
         return lines
     }

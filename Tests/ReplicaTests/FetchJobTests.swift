@@ -11,18 +11,16 @@ import Testing
 /// Tests of a node's responses to requests for its files.
 struct FetchJobTests {
     private func answer(
-        _ item: FetchItem, of node: ScriptedNode, _ catalogue: Catalogue,
-        speaking version: PeerVersion
+        _ item: FetchItem, of node: ScriptedNode, _ catalogue: Catalogue
     ) throws -> Fetched {
         let job = FetchJob(
             destination: .peer(NodeID(2)), fetch: Fetch(id: 1, item: item),
             catalogue: catalogue,
-            standing: LogStanding(term: Term(1), leads: true, last: .zero), committed: .zero,
-            speaking: version)
+            standing: LogStanding(term: Term(1), leads: true, last: .zero))
         var frame: [UInt8] = []
         let finding = job.run(ArchiveSource(disk: node.disk), into: &frame)
         let answer = try Fetched(Frame.headerByteCount..<frame.count, frame.span)
-        #expect((finding == nil) == (answer.outcome == .found))
+        #expect(finding == nil)
         return answer
     }
 
@@ -52,11 +50,10 @@ struct FetchJobTests {
         let seal = node.replica.catalogue.archive.lastIndex
         let table = [UInt8](repeating: 7, count: Frame.payloadBytes + 1)
         let log = replaceState(of: node, with: table)
-        #expect(try answer(.stateTable(seal), of: node, log, speaking: .v4).outcome == .absent)
+        #expect(try answer(.stateTable(seal), of: node, log).outcome == .absent)
     }
 
-    @Test(arguments: [PeerVersion.v5, .v6])
-    func `a long state table comes whole in parts`(version: PeerVersion) throws {
+    @Test func `a long state table comes whole in parts`() throws {
         let node = try ScriptedNode.withArchive()
         let seal = node.replica.catalogue.archive.lastIndex
         let table = (0..<(3 << 20)).map { UInt8(truncatingIfNeeded: $0 >> 12) }
@@ -65,7 +62,7 @@ struct FetchJobTests {
         var count = 0
         while true {
             let part = try answer(
-                .stateTablePart(seal, from: gathered.offset), of: node, log, speaking: version)
+                .stateTablePart(seal, from: gathered.offset), of: node, log)
             count += 1
             let progress = gathered.take(part.bytes)
             guard progress == .more else {
@@ -73,6 +70,6 @@ struct FetchJobTests {
                 break
             }
         }
-        #expect(count == (version == .v5 ? 3 : 48))
+        #expect(count == 48)
     }
 }

@@ -38,7 +38,7 @@ struct FetchLineTests {
         mutating func run() {
             while !fetcher.isIdle, now < 600_000_000_000 {
                 var asked: [(NodeID, Fetch)] = []
-                fetcher.turn(now: Instant(nanoseconds: now), speaking: { _ in .v6 }) {
+                fetcher.turn(now: Instant(nanoseconds: now)) {
                     asked.append(($0, $1))
                 }
                 for (peer, fetch) in asked { reply(to: fetch, of: peer) }

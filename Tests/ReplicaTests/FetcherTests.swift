@@ -9,6 +9,10 @@ struct FetcherTests {
     private let peers = [NodeID(2), NodeID(3)]
     private let patience: UInt64 = 500_000_000
 
+    private func digests(_ firstIndex: UInt64) -> FetchItem {
+        .chunkDigests(SegmentName(firstIndex: LogIndex(firstIndex), generation: 0))
+    }
+
     private func asked(
         _ fetcher: inout Fetcher, _ now: Instant
     ) -> [(peer: NodeID, question: Fetch)] {
@@ -20,19 +24,19 @@ struct FetcherTests {
     @Test func `a peer that does not answer is asked last, until it is heard or nobody is`() {
         var now = Instant(nanoseconds: 1)
         var fetcher = Fetcher(bytesPerSecond: 1 << 30, answerNanoseconds: patience, seed: 1)
-        fetcher.want(.stateTable(LogIndex(1)), from: peers)
+        fetcher.want(digests(1), from: peers)
         #expect(asked(&fetcher, now).map(\.peer) == [NodeID(2)])
         now = now.advanced(byNanoseconds: patience)
         let again = asked(&fetcher, now)
         #expect(again.map(\.peer) == [NodeID(3)])
-        fetcher.want(.stateTable(LogIndex(2)), from: peers)
+        fetcher.want(digests(2), from: peers)
         #expect(asked(&fetcher, now).map(\.peer) == [NodeID(3)], "not the one that is silent")
         now = now.advanced(byNanoseconds: patience)
         let last = asked(&fetcher, now)
         #expect(last.map(\.peer) == [NodeID(2)], "nobody answers, so all are tried")
         let answer = Fetched(id: last[0].question.id, outcome: .found)
-        #expect(fetcher.take(answer, from: NodeID(2), now: now)?.item == .stateTable(LogIndex(2)))
-        fetcher.want(.stateTable(LogIndex(3)), from: peers)
+        #expect(fetcher.take(answer, from: NodeID(2), now: now)?.item == digests(2))
+        fetcher.want(digests(3), from: peers)
         #expect(asked(&fetcher, now).map(\.peer) == [NodeID(2)], "it was heard")
     }
 
@@ -105,41 +109,24 @@ struct FetcherTests {
         var fetcher = Fetcher(bytesPerSecond: 1 << 30, answerNanoseconds: patience, seed: 1)
         fetcher.want(.manifest, from: peers)
         var offsets: [UInt64] = []
-        // The second part is of another file, and the last one comes from another peer.
-        for byte: UInt8 in [9, 10, 10, 10, 10] {
-            var questions: [(peer: NodeID, question: Fetch)] = []
-            fetcher.turn(now: now, speaking: { _ in .v5 }) { questions.append(($0, $1)) }
-            if offsets.count == 4 {
-                now = now.advanced(byNanoseconds: patience)
-                questions = []
-                fetcher.turn(now: now, speaking: { _ in .v5 }) { questions.append(($0, $1)) }
-                #expect(questions.map(\.peer) == [NodeID(3)])
-            }
-            let (peer, question) = try #require(questions.first)
-            guard case .manifestPart(let offset) = question.item else {
-                Issue.record("asks for \(question.item)")
-                return
-            }
-            offsets.append(offset)
-            let answer = Fetched(
-                id: question.id, outcome: .found, bytes: part(byte, from: offset))
-            let whole = fetcher.take(answer, from: peer, now: now)
-            #expect((whole != nil) == (offsets.count == 5))
-            if let whole {
-                #expect(whole.item == .manifest)
-                #expect(whole.bytes == [UInt8](repeating: 10, count: 10))
+        var files: [[UInt8]] = []
+        for _ in 0..<10 {
+            now = now.advanced(byNanoseconds: 1_000_000)
+            for (peer, question) in asked(&fetcher, now) {
+                guard case .manifestPart(let offset) = question.item else {
+                    Issue.record("asks for \(question.item)")
+                    return
+                }
+                // All parts but the first are of another file.
+                let bytes = part(offsets.isEmpty ? 9 : 10, from: offset)
+                offsets.append(offset)
+                let answer = Fetched(id: question.id, outcome: .found, bytes: bytes)
+                if let whole = fetcher.take(answer, from: peer, now: now) {
+                    files.append(whole.bytes)
+                }
             }
         }
-        #expect(offsets == [0, 4, 0, 4, 8])
-    }
-
-    @Test func `who speaks an older version is asked for all of a file`() {
-        var fetcher = Fetcher(bytesPerSecond: 1 << 30, answerNanoseconds: patience, seed: 1)
-        fetcher.want(.manifest, from: peers)
-        var questions: [FetchItem] = []
-        fetcher.turn(now: Instant(nanoseconds: 1), speaking: { _ in .v4 }) {
-            questions.append($1.item)
-        }
-        #expect(questions == [.manifest])
+        #expect(offsets.count { $0 == 0 } == 2)
+        #expect(files == [[UInt8](repeating: 10, count: 10)])
     }
 }

@@ -102,14 +102,6 @@ struct HandoverPolicyTests {
         #expect(trio.moves == [[3, 2]])
     }
 
-    @Test func `a leader does not leave gateways of an older release behind`() {
-        var leader = LeaderFitness(gateways: 0)
-        leader.hasOlderGateways = true
-        let other = HandoverPolicy.Candidate(
-            id: NodeID(2), fitness: LeaderFitness(gateways: 3), outvotesLeader: true)
-        for cause in HandoverPolicy.Cause.allCases { #expect(!other.improves(on: leader, cause)) }
-    }
-
     @Test func `a node that did not take over is tried last`() {
         var policy = HandoverPolicy()
         let others = [2, 3].map {

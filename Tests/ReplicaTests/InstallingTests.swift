@@ -47,10 +47,6 @@ struct InstallingTests {
             var settings = node.settings
             settings.filePartBytes = partBytes
             node = try ScriptedNode(on: node.disk, settings: settings)
-            node.replica.greeted(
-                by: Handshake(
-                    role: .node, clusterID: ScriptedNode.cluster, node: NodeID(2),
-                    incarnation: Identifier(high: 0, low: 2)))
         }
         hear(&node, term: 1, base)
         for _ in 0..<2 {

@@ -56,13 +56,13 @@ struct JudgingTests {
         var blocks = 0
         var pages = 0
         while from < Sequence(6_000) {
-            let request = PageRequest(
-                from: from, until: nil, filter: filter, byteLimit: .max, waits: false)
-            node.query(1, .page(request))
+            let request = SliceRequest(
+                from: from, until: nil, form: .rows, byteLimit: .max, filter: filter)
+            node.query(1, .slice(request))
             let before = indexReads(node)
             node.turn()
             blocks += indexReads(node) - before
-            let page = try #require(try node.rows().first)
+            let page = try #require(try node.sliceRows().first)
             found += page.rows.map { Int($0.sequence.value) }
             try #require(page.head.next > from)
             from = page.head.next

@@ -35,12 +35,11 @@ struct NewestRevisionTests {
         while from < end {
             node.query(
                 1,
-                .page(
-                    PageRequest(
-                        from: from, until: end, filter: filter, byteLimit: byteLimit,
-                        waits: false)))
+                .slice(
+                    SliceRequest(
+                        from: from, until: end, form: .rows, byteLimit: byteLimit, filter: filter)))
             node.turn()
-            let page = try #require(try node.rows().first)
+            let page = try #require(try node.sliceRows().first)
             #expect(page.head.outcome == .found)
             found += page.rows.map { Int($0.sequence.value) }
             try #require(page.head.next > from)
@@ -102,13 +101,13 @@ struct NewestRevisionTests {
         while UInt64(ids.count) < node.replica.ledger.nextSequence.value {
             node.query(
                 1,
-                .page(
-                    PageRequest(
-                        from: Sequence(UInt64(ids.count)), until: nil, filter: EventFilter(),
-                        byteLimit: .max, waits: false)))
+                .slice(
+                    SliceRequest(
+                        from: Sequence(UInt64(ids.count)), until: nil, form: .rows, byteLimit: .max,
+                        filter: EventFilter())))
             node.turn()
-            for answer in try node.texts() {
-                ids += answer.lines.compactMap { line in
+            for lines in try node.sliceLines() {
+                ids += lines.compactMap { line in
                     line.split(separator: "\"unique_id\":\"id ").last?.split(separator: "\"").first
                         .flatMap { Int($0) }
                 }
@@ -130,11 +129,11 @@ struct NewestRevisionTests {
         while from < end {
             node.query(
                 1,
-                .page(
-                    PageRequest(
-                        from: from, until: end, filter: filter, byteLimit: .max, waits: false)))
+                .slice(
+                    SliceRequest(
+                        from: from, until: end, form: .rows, byteLimit: .max, filter: filter)))
             node.turn()
-            let page = try #require(try node.rows().first)
+            let page = try #require(try node.sliceRows().first)
             sizes.append(page.rows.count)
             from = page.head.next
         }

@@ -137,15 +137,4 @@ struct ProbingTests {
         }
         #expect(node.replica.consensus.role == .preCandidate)
     }
-
-    @Test func `a peer of an older release gets no probes`() throws {
-        var node = try makeNode()
-        node.replica.greeted(
-            by: Handshake(
-                role: .node, clusterID: ScriptedNode.cluster, node: NodeID(2),
-                incarnation: .unknown, versions: 3...5))
-        try heartbeat(&node)
-        #expect(frames(.probe, of: node).isEmpty)
-        #expect(age(of: node) == 0)
-    }
 }

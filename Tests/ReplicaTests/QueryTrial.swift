@@ -232,7 +232,7 @@ struct QueryTrial {
             from: choices.oneIn(2) ? drawSequence(&choices) : .zero,
             until: choices.oneIn(2) ? drawSequence(&choices) : nil,
             form: choices.pick([
-                .rows, .places, .summaries, .listings, .count, .sums, .moments, .evidence,
+                .rows, .places, .summaries, .listings, .count, .moments, .evidence,
                 .aggregate,
             ]), byteLimit: choices.pick([.max, 4_096, 1]), filter: drawFilter(&choices))
         if request.form == .aggregate { request.grouping.attributes = [.updatedIn, .scriptName] }
@@ -329,7 +329,6 @@ struct QueryTrial {
                 throw Violation(description: "no response")
             }
             slices.append(slice)
-            if request.form == .sums { _ = try EventSums(slice.rows.span) }
             if request.form == .aggregate {
                 var aggregate = Aggregate(request.grouping)
                 try aggregate.merge(slice.rows.span)
@@ -360,7 +359,7 @@ struct QueryTrial {
             let count = slices.reduce(0) { $0 + Int($1.matchCount) }
             try check(count == expected.count, "\(count) matches for \(expected)")
         }
-        guard request.form != .count, request.form != .sums, request.form != .aggregate else {
+        guard request.form != .count, request.form != .aggregate else {
             return 0
         }
         let known = Set(events.filter { !$0.isErased }.map(\.sequence))

@@ -70,11 +70,11 @@ struct ReachTests {
         change(&filter)
         node.query(
             1,
-            .page(
-                PageRequest(
-                    from: .zero, until: nil, filter: filter, byteLimit: .max, waits: false)))
+            .slice(
+                SliceRequest(from: .zero, until: nil, form: .rows, byteLimit: .max, filter: filter))
+        )
         node.turn()
-        return try #require(try node.texts().first).lines
+        return try #require(try node.sliceLines().first)
     }
 
     private func event(

@@ -21,8 +21,9 @@ struct RecordedNodeTests {
         of rules: LogRules
     ) throws -> [(name: String, bytes: [UInt8])] {
         let tests = "\(#filePath)".split(separator: "/").dropLast(2).joined(separator: "/")
+        // Each release has raised the protocol and the rules by one.
         let disk = try DirectoryDisk(
-            path: "/\(tests)/Recorded/protocol-\(rules.spoken.rawValue)/node", isReadOnly: true)
+            path: "/\(tests)/Recorded/protocol-\(rules.rawValue + 2)/node", isReadOnly: true)
         return try disk.list().map { name in
             (name, try disk.read(name, at: 0, count: try disk.byteCount(of: name) ?? 0))
         }

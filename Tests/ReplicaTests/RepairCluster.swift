@@ -21,8 +21,6 @@ struct RepairCluster {
     var leader: NodeID?
     /// The membership that repairing nodes can read; all are voters in the genesis.
     var members: [NodeID]
-    /// Speak protocol version 3.
-    var older: Set<NodeID> = []
     /// The terms that nodes whose logs are whole promised while others repaired theirs.
     private var promised: [NodeID: Term] = [:]
     /// The logs as they were read, until a repair changes them.
@@ -133,14 +131,13 @@ struct RepairCluster {
         buffer.bytes = frame.bytes
         guard let (kind, payload) = try buffer.next() else { return [] }
         let identity = try log(of: frame.from).identity
-        let version = older.isDisjoint(with: [frame.from, frame.to]) ? PeerVersion.newest : .v3
         if var repair = repairs[frame.to] {
             var outcome = RepairOutcome()
             repair.receive(
                 kind, payload, in: frame.bytes.span,
                 from: Handshake(
                     role: .node, clusterID: identity.clusterID, node: frame.from,
-                    incarnation: identity.incarnation, versions: 3...version.rawValue),
+                    incarnation: identity.incarnation),
                 now: now, into: &outcome)
             // The response may have been the last thing that the repair needed.
             repair.endTurn(now: now, into: &outcome)
@@ -163,8 +160,7 @@ struct RepairCluster {
             destination: .peer(frame.from), fetch: try Fetch(payload, frame.bytes.span),
             catalogue: recovered.catalogue,
             standing: LogStanding(
-                term: term, leads: frame.to == leader, last: recovered.catalogue.lastPosition),
-            committed: recovered.catalogue.lastIndex, speaking: version)
+                term: term, leads: frame.to == leader, last: recovered.catalogue.lastPosition))
         var answer: [UInt8] = []
         job.run(ArchiveSource(disk: disk(of: frame.to)), into: &answer)
         return [(frame.to, frame.from, answer)]

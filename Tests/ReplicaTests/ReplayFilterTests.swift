@@ -107,10 +107,9 @@ struct ReplayFilterTests {
         while from < node.replica.ledger.nextSequence {
             node.query(
                 1,
-                .page(
-                    PageRequest(
-                        from: from, until: nil, filter: filter, byteLimit: byteLimit,
-                        waits: false)))
+                .slice(
+                    SliceRequest(
+                        from: from, until: nil, form: .rows, byteLimit: byteLimit, filter: filter)))
             node.turn()
             let job = try #require(node.reads.first)
             node.reads = []
@@ -126,7 +125,7 @@ struct ReplayFilterTests {
             }
             var rows = 0..<0
             let head = try RowsHead(Frame.headerByteCount..<bytes.count, bytes.span, rows: &rows)
-            let text = String(decoding: bytes[rows], as: UTF8.self)
+            let text = String(decoding: try Slice(head: head, rows, bytes.span).rows, as: UTF8.self)
             try #require(head.outcome == .found, "\(text)")
             try #require(head.next > from)
             lines += text.split(separator: "\n").map { String($0) }

@@ -3,10 +3,10 @@ import Ledger
 import PeerWire
 import Reading
 import Records
-import Replica
 import SegmentLog
 import Testing
 
+@testable import Replica
 @testable import Simulation
 
 struct SubmitTests {
@@ -254,14 +254,14 @@ struct ReadTests {
         while from < node.replica.ledger.nextSequence {
             node.query(
                 1,
-                .page(
-                    PageRequest(
-                        from: from, until: nil, filter: EventFilter(), byteLimit: .max,
-                        waits: false)))
+                .slice(
+                    SliceRequest(
+                        from: from, until: nil, form: .rows, byteLimit: .max, filter: EventFilter())
+                ))
             node.turn()
             let job = try #require(node.reads.first)
             #expect(job.pieces.count <= ReadJob.placedEntries)
-            let page = try #require(try node.rows().first)
+            let page = try #require(try node.sliceRows().first)
             #expect(page.rows.map(\.sequence).first == from)
             from = page.head.next
             pages += 1
@@ -272,25 +272,22 @@ struct ReadTests {
     @Test func `a page that waits is answered by the next event, or empty in the end`() throws {
         var node = try ScriptedNode(members: 1)
         try node.lead()
-        let page = Query.Subject.page(
-            PageRequest(
-                from: .zero, until: nil, filter: EventFilter(), byteLimit: 1_000, waits: true))
-        node.query(1, page)
+        var request = SliceRequest(
+            from: .zero, until: nil, form: .rows, byteLimit: 1_000, filter: EventFilter())
+        request.waits = true
+        node.query(1, .slice(request))
         node.turn()
-        #expect(try node.rows().isEmpty)
+        #expect(try node.sliceRows().isEmpty)
         try node.submit(1, [.init(note: 1)])
         node.turn()
         try node.write()
-        #expect(try node.rows().map { $0.rows.count } == [1])
-        let later = Query.Subject.page(
-            PageRequest(
-                from: Sequence(1), until: nil, filter: EventFilter(), byteLimit: 1_000,
-                waits: true))
-        node.query(2, later)
+        #expect(try node.sliceRows().map { $0.rows.count } == [1])
+        request.from = Sequence(1)
+        node.query(2, .slice(request))
         node.turn()
         node.pass(2_001)
         node.turn()
-        #expect(try node.rows().map { $0.rows.count } == [0])
+        #expect(try node.sliceRows().map { $0.rows.count } == [0])
     }
 }
 
@@ -389,14 +386,29 @@ struct StaleReadTests {
         return try node.rows().first?.head.staleMilliseconds
     }
 
+    /// Node 2 replies at once to a probe; with `commit`, as the leader.
+    private func reply(to node: inout ScriptedNode, commit: UInt64? = nil) {
+        let known = commit.map { Probe.Commit(index: LogIndex($0), ageNanoseconds: 0) }
+        var payload: [UInt8] = []
+        Probe(
+            nonce: node.replica.probes.nonce, sentAt: node.now,
+            body: .reply(term: node.replica.consensus.term, commit: known)
+        ).append(to: &payload)
+        node.replica.receive(
+            .probe, 0..<payload.count, in: payload.span, from: NodeID(2), &node.current)
+        node.turn()
+    }
+
     @Test func `a leader whose majority is silent says for how long`() throws {
         var node = try ScriptedNode(members: 3)
         try node.lead()
         node.acknowledge()
+        reply(to: &node)
         #expect(try age(of: &node, 1) == 0)
         node.pass(400)
         #expect(try age(of: &node, 2) == 400)
         node.acknowledge()
+        reply(to: &node)
         #expect(try age(of: &node, 3) == 0)
     }
 
@@ -404,6 +416,7 @@ struct StaleReadTests {
         var node = try ScriptedNode(members: 3)
         try node.lead()
         node.acknowledge()
+        reply(to: &node)
         node.pass(10_000)
         #expect(try age(of: &node, 1) ?? 0 >= 10_000)
     }
@@ -416,6 +429,7 @@ struct StaleReadTests {
                     AppendRequest(
                         term: Term(1), previous: LogPosition(term: .zero, index: LogIndex(1)),
                         entries: [], commit: LogIndex(commit), readContext: 0)), from: 2)
+            reply(to: &node, commit: commit)
         }
         hear(commit: 1)
         #expect(try age(of: &node, 1) == 0)

@@ -238,7 +238,6 @@ struct ScriptedNode {
             fetch: try Fetch(Frame.headerByteCount..<question.count, question.span),
             catalogue: held,
             standing: LogStanding(term: Term(1), leads: false, last: held.lastPosition),
-            committed: held.lastIndex, speaking: .newest,
             partBytes: settings.filePartBytes)
         var answer: [UInt8] = []
         job.run(ArchiveSource(disk: disk), into: &answer)
@@ -416,6 +415,17 @@ struct ScriptedNode {
             let head = try RowsHead(0..<payload.count, payload.span, rows: &range)
             return try Slice(head: head, range, payload.span)
         }
+    }
+
+    /// The lines of each response to a slice in the form `rows`.
+    mutating func sliceLines() throws -> [[String]] {
+        try slices().map {
+            String(decoding: $0.rows, as: UTF8.self).split(separator: "\n").map { String($0) }
+        }
+    }
+
+    mutating func sliceRows() throws -> [(head: RowsHead, rows: [History.Row])] {
+        try slices().map { ($0.head, RowReading.rows(of: $0.rows)) }
     }
 
     mutating func rows() throws -> [(head: RowsHead, rows: [History.Row])] {

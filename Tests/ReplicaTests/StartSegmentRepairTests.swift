@@ -75,8 +75,7 @@ struct StartSegmentRepairTests {
         let job = FetchJob(
             destination: .peer(NodeID(1)),
             fetch: try Fetch(Frame.headerByteCount..<frame.count, frame.span), catalogue: held,
-            standing: LogStanding(term: Term(1), leads: true, last: held.lastPosition),
-            committed: held.lastIndex, speaking: .newest)
+            standing: LogStanding(term: Term(1), leads: true, last: held.lastPosition))
         var answer: [UInt8] = []
         job.run(ArchiveSource(disk: disk), into: &answer)
         return answer

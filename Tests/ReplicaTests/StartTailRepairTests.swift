@@ -186,27 +186,6 @@ struct StartTailRepairTests {
         return (cluster, own.entries)
     }
 
-    @Test func `who speaks protocol version 3 gives entries, and nothing is dropped on its word`()
-        throws
-    {
-        var (cluster, own) = try alone(damaged: [3], promised: 2)
-        cluster.older = [NodeID(2), NodeID(3)]
-        try cluster.run()
-        #expect(try cluster.entries(of: NodeID(1)) == nil)
-        // Node 3 is upgraded.
-        cluster.older = [NodeID(2)]
-        cluster.leader = NodeID(3)
-        try cluster.run()
-        #expect(try cluster.entries(of: NodeID(1)) == Array(own.entries.prefix(2)))
-
-        let logs = try (1...3).map { try RepairCluster.log($0, bodies: [40, 60, 80]) }
-        var whole = RepairCluster(disks: logs.map { SimulatedDisk(copying: $0.disk) })
-        whole.older = [NodeID(2), NodeID(3)]
-        try RepairCluster.damage(whole.disks[0], logs[0], 3)
-        try whole.run()
-        #expect(try whole.entries(of: NodeID(1)) == logs[0].entries)
-    }
-
     @Test func `a voter that came with the damaged part is waited for, and has it`() throws {
         // Nodes 1 and 3 are a majority of three, and acknowledged what node 2 never had.
         var (cluster, own) = try changing([[1, 2, 3]], others: [1, 3])

@@ -30,7 +30,7 @@ struct DoctorTests {
                 more,
                 [
                     ("id", "\(id)"), ("address", "\"10.0.0.\(id):7401\""), ("reachable", "true"),
-                    ("protocol", "5"), ("log_bytes", "1000000"), ("disk_free_bytes", "1000000000"),
+                    ("protocol", "11"), ("log_bytes", "1000000"), ("disk_free_bytes", "1000000000"),
                     ("disk_total_bytes", "2000000000"), ("disk_watermark_bytes", "100000000"),
                     ("disk_low", "false"), ("damaged_entries", "\"\""), ("repaired_chunks", "0"),
                     ("repaired_entries", "0"), ("log_ahead_ms", "0"), ("member", "\"voter\""),
@@ -168,7 +168,7 @@ struct DoctorTests {
         case .revokedTokenTried: root(#""revoked_tokens_tried":{"count":1,"first":["fm1"]}"#)
         case .eventsRefused, .senderUnknown: root(senders(isKnown: kind == .eventsRefused))
         case .signInFailing: root(#""sign_in_error":"invalid_client""#)
-        case .releaseOlder: node(#""protocol":4"#)
+        case .releaseOlder: node(#""protocol":10"#)
         case .upgradeUnfinished: root(#""upgrade":{"rules":2,"newest_rules":3,"waits_for":[]}"#)
         case .addressUnrecorded: node(#""reaches_elsewhere":[{"id":3,"address":"10.0.0.9:7401"}]"#)
         case .settingDoubtful: root(#""doubted_settings":[{"message":"m","command":"daybook x"}]"#)

@@ -39,6 +39,17 @@ struct StopAssessmentTests {
         return [assessment.verdict.rawValue] + assessment.reasons.map(\.name)
     }
 
+    @Test func `a node or gateway of protocol 9 rules out a rolling upgrade`() throws {
+        let oldNode = try view([3: ["protocol": "9"]])
+        let oldGateway = try view(root: #""upgrade":{"rules":7,"newest_rules":7},"#)
+        for view in [oldNode, oldGateway] {
+            #expect(try result(2, view) == ["no", "release-too-old"])
+            let text = StopCheck.text(StopAssessment(2, in: view, history: nil))
+            #expect(text.contains("stop all servers"))
+        }
+        #expect(try result(2, view([3: ["protocol": "10"]])) == ["yes"])
+    }
+
     @Test func `any node of a healthy cluster can be stopped`() throws {
         for target: UInt64 in 1...3 { #expect(try result(target, view()) == ["yes"]) }
     }

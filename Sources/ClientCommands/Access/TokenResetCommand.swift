@@ -105,7 +105,6 @@ package enum TokenResetCommand {
     private static func obstacle(_ progress: TokenReset.Progress?, _ directory: String) -> String {
         switch progress {
         case nil: "the server of \(directory) does not respond: read its log, and try again"
-        case .olderLeader: "the leader runs an older release: upgrade it, and try again"
         case .noLeader, .pending, .done:
             "no majority of the nodes confirmed the new token. Start the nodes that are down, check "
                 + "that their disks have room, and try again"

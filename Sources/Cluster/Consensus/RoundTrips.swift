@@ -78,13 +78,11 @@ extension Consensus {
 
     /// A time before which no later leader was elected, so that `commitIndex` covers everything
     /// committed until then; nil unless this node leads and knows one.
-    ///
-    /// Followers that cannot reply to probes count from when their last response was read.
-    package func commitConfirmedAt(now: Instant, isProbed: (NodeID) -> Bool) -> Instant? {
+    package func commitConfirmedAt(now: Instant) -> Instant? {
         guard hasCommittedInTerm else { return nil }
         let time: Instant = configuration.agreed { voter in
             guard let follower = progress(of: voter) else { return now }
-            return isProbed(voter) ? follower.confirmedAt : follower.lastHeard
+            return follower.confirmedAt
         }
         return time > .zero ? time : nil
     }

@@ -32,18 +32,8 @@ package struct ClusterCommand: Equatable, Sendable {
 
         /// Who speaks less does not know it.
         package var spoken: PeerVersion {
-            switch self {
-            case .change(let change): change.spoken
             // A leader that does not know the newest rules raises them to its own, and calls that done.
-            case .raiseRules: LogRules.newest.spoken
-            case .retention: .v6
-            case .caseHolds, .coverage: .v6
-            case .heldEvents: .v8
-            case .estimate(_, _, _?): .v10
-            case .estimate(let order, _, _) where order.policy == .dropDamaged: .v7
-            case .estimate(let order, _, _): order.policy == .expire ? .v6 : .v3
-            case .transfer, .seal, .holds, .members: .v3
-            }
+            if case .raiseRules = self { LogRules.newest.spoken } else { .v10 }
         }
     }
 
@@ -51,7 +41,7 @@ package struct ClusterCommand: Equatable, Sendable {
     /// The administrator's token in whose name it comes; the leader looks at it again.
     package let author: TokenID
     package let action: Action
-    /// For the record of a change. From `PeerVersion.v7` on.
+    /// For the record of a change.
     package var origin: RecordOrigin?
 
     package init(id: UInt64, author: TokenID, action: Action, origin: RecordOrigin? = nil) {

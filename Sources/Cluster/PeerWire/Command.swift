@@ -128,9 +128,9 @@ package struct CommandReply: Equatable, Sendable {
         case full
         /// The directory does not take the change.
         case objected(DirectoryObjection)
-        /// Of an `ErasureBatch`, which only gateways of protocol 6 send.
+        /// Of an `ErasureBatch`.
         case erasures(ErasureResults)
-        /// A case hold covers a revision of the unique_id. From `PeerVersion.v6` on.
+        /// A case hold covers a revision of the unique_id.
         case heldForCase(name: [UInt8])
     }
 

@@ -1,7 +1,6 @@
 import Bytes
 
 /// How a run changes the leader's directory, in bytes, and how many events it removes altogether.
-/// From `PeerVersion.v8` on.
 package struct CompactionEffect: Equatable, Sendable {
     /// Events that lose their current revision.
     package var wholeEvents: UInt64 = 0

@@ -5,7 +5,7 @@ package import Records
 package struct CompactionFigures: Equatable, Sendable {
     package var compacted: UInt64 = 0
     package var erased: UInt64 = 0
-    /// From `PeerVersion.v6` on, at the end of the payload that holds the figures.
+    /// Encoded at the end of the payload that holds the figures.
     package var expired: UInt64 = 0
     package var bytesBefore: UInt64 = 0
     package var bytesAfter: UInt64 = 0
@@ -110,11 +110,11 @@ package struct CompactionStatus: Equatable, Sendable {
     /// Erased unique_ids whose bytes are in segments yet.
     package var pendingErasures: UInt32 = 0
     package var holds: UInt32 = 0
-    /// From `PeerVersion.v6` on, at the end of `NodeStatus`.
+    /// Encoded at the end of `NodeStatus`.
     package var caseHolds: UInt32 = 0
-    /// The run's, if this node has measured it. From `PeerVersion.v8` on, at the end of `NodeStatus`.
+    /// The run's, if this node has measured it. Encoded at the end of `NodeStatus`.
     package var effect: CompactionEffect?
-    /// The run's figures from the log. From `PeerVersion.v10` on, at the end of `NodeStatus`.
+    /// The run's figures from the log. Encoded at the end of `NodeStatus`.
     package var removed: RemovedAmount?
     /// Whether `effect` is still to come.
     package var isMeasuring: Bool = false
@@ -147,17 +147,6 @@ package struct CompactionStatus: Equatable, Sendable {
         payload.append(littleEndian: swappedThrough.value)
         payload.append(littleEndian: pendingErasures)
         payload.append(littleEndian: holds)
-    }
-}
-
-extension CompactionStatus {
-    /// For peers before `PeerVersion.v6`, who know expiry only as a compaction by age.
-    var withoutExpiry: CompactionStatus {
-        var status: CompactionStatus = self
-        if run?.policy == .expire { status.run?.policy = .newerThan }
-        status.figures.compacted &+= figures.expired
-        status.total.compacted &+= total.expired
-        return status
     }
 }
 

@@ -1,8 +1,8 @@
 import Bytes
 package import Records
 
-/// Which peers a node hears, and whether they make progress. Part of `NodeStatus` from
-/// `PeerVersion.v6` on. Durations stop at `UInt32.max`.
+/// Which peers a node hears, and whether they make progress. Part of `NodeStatus`.
+/// Durations stop at `UInt32.max`.
 package struct Connectivity: Equatable, Sendable {
     package struct Peer: Equatable, Sendable {
         package let id: NodeID

@@ -13,14 +13,12 @@ package enum FetchItem: Equatable, Sendable {
     case chunk(SegmentName, number: UInt32)
     /// An entry of this checksum at this place in the log.
     case entry(LogIndex, checksum: UInt32)
-    /// The entry at this place in the log, whichever that is; who speaks `PeerVersion.v3` is told one that is
-    /// known to be committed.
+    /// The entry at this place in the log, whichever that is.
     case entryAt(LogIndex)
-    /// Bytes of the manifest from an offset on: a `FilePart`. From `PeerVersion.v5` on.
+    /// Bytes of the manifest from an offset on: a `FilePart`.
     case manifestPart(from: UInt64)
     /// The same of a state table, by its SEAL.
     case stateTablePart(LogIndex, from: UInt64)
-    /// From `PeerVersion.v5` on.
     case tree(TreeItem)
 
     /// Whether the answer ends with a signed checkpoint.
@@ -155,7 +153,7 @@ package struct Fetched: Equatable, Sendable {
     }
 }
 
-/// What a node says of its log with an answer about an entry, from `PeerVersion.v4` on.
+/// What a node says of its log with an answer about an entry.
 package struct LogStanding: Equatable, Sendable {
     package static let encodedSize = 25
 
@@ -175,24 +173,19 @@ package struct LogStanding: Equatable, Sendable {
 
 extension Fetched {
     /// About an entry: its bytes, or nil when the log does not have it.
-    package init(
-        id: UInt64, standing: LogStanding, entry: [UInt8]?, speaking version: PeerVersion
-    ) {
+    package init(id: UInt64, standing: LogStanding, entry: [UInt8]?) {
         var bytes: [UInt8] = []
-        if version >= .v4 || entry == nil { bytes.append(littleEndian: standing.term.value) }
-        if version >= .v4 {
-            bytes.append(standing.leads ? 1 : 0)
-            bytes.append(littleEndian: standing.last.term.value)
-            bytes.append(littleEndian: standing.last.index.value)
-        }
+        bytes.append(littleEndian: standing.term.value)
+        bytes.append(standing.leads ? 1 : 0)
+        bytes.append(littleEndian: standing.last.term.value)
+        bytes.append(littleEndian: standing.last.index.value)
         if let entry { bytes.append(contentsOf: entry) }
         self.init(id: id, outcome: entry == nil ? .absent : .found, bytes: bytes)
     }
 
-    /// Of an answer about an entry; nil from who speaks less than `PeerVersion.v4`.
-    package func standing(speaking version: PeerVersion) -> LogStanding? {
-        guard version >= .v4, outcome != .damaged, bytes.count >= LogStanding.encodedSize
-        else { return nil }
+    /// Of an answer about an entry; nil if the peer could not tell.
+    package var standing: LogStanding? {
+        guard outcome != .damaged, bytes.count >= LogStanding.encodedSize else { return nil }
         return LogStanding(
             term: Term(bytes.span.littleEndian(at: 0)), leads: bytes[8] == 1,
             last: LogPosition(
@@ -201,7 +194,5 @@ extension Fetched {
     }
 
     /// The entry that was found.
-    package func entry(speaking version: PeerVersion) -> [UInt8] {
-        version >= .v4 ? Array(bytes.dropFirst(LogStanding.encodedSize)) : bytes
-    }
+    package var entry: [UInt8] { Array(bytes.dropFirst(LogStanding.encodedSize)) }
 }

@@ -17,13 +17,9 @@ package enum FrameKind: UInt8, Sendable {
     case fetched = 25
     case nodeHealth = 26
     case compactionReport = 27
-    /// `PeerVersion.v5`.
     case sealRequest = 28
-    /// `PeerVersion.v6`.
     case fitnessReport = 29
-    /// `PeerVersion.v6`.
     case probe = 30
-    /// `PeerVersion.v8`.
     case tokenReset = 31
     // From a gateway or tool to a node.
     case submit = 32
@@ -32,11 +28,8 @@ package enum FrameKind: UInt8, Sendable {
     case clusterCommand = 35
     case sessionUses = 36
     case mailReports = 37
-    /// `PeerVersion.v5`.
     case subscriptionUses = 38
-    /// `PeerVersion.v6`.
     case gatewayPresence = 39
-    /// `PeerVersion.v6`.
     case leaseRequests = 40
     // From a node to a gateway or tool.
     case receipts = 48
@@ -46,11 +39,10 @@ package enum FrameKind: UInt8, Sendable {
     case directory = 52
     case clusterAnswer = 53
     case directoryChange = 54
-    /// The beginning of a directory that is longer than one frame; `PeerVersion.v5`.
+    /// The beginning of a directory that is longer than one frame.
     case directoryPart = 55
-    /// The node is crashing in the read with this `ReadFingerprint`; `PeerVersion.v6`.
+    /// The node is crashing in the read with this `ReadFingerprint`.
     case readCrashed = 56
-    /// `PeerVersion.v6`.
     case leaseGrants = 57
 
     /// Whether it says what the sender has, or grants: it counts from a known disk only.

@@ -101,7 +101,7 @@ package struct Handshake: Equatable, Sendable {
         if let reason = objection(to: other.versions, of: other) { return reason }
         // The id of this one is not told: without certificates it is all that lets anybody in.
         if other.clusterID != clusterID { return "the two are of different clusters" }
-        if other.role == .node, other.node == nil { return HandshakeRefusal.withoutID }
+        if other.role == .node, other.node == nil { return "a node without an id" }
         if let node = other.node, node == self.node { return "node id \(node) is mine" }
         return nil
     }
@@ -114,8 +114,11 @@ extension Handshake {
         let isOld = other.upperBound < versions.lowerBound
         let (old, needed) = isOld ? (sender, versions) : (self, other)
         let name = old.node.map { "node \($0)" } ?? "the gateway"
+        let remedy =
+            PeerVersion.isRetired(UInt64(old.versions.upperBound))
+            ? PeerVersion.restartRemedy : "start it with the release that they run"
         return "\(name) speaks protocol version \(old.versions.upperBound), and the others need "
-            + "\(needed.lowerBound): start it with the release that they run"
+            + "\(needed.lowerBound): \(remedy)"
     }
 }
 
@@ -152,9 +155,6 @@ package struct HandshakeRefusal: Equatable, Sendable {
         case restored = 6
     }
 
-    /// The reason with which releases up to 0.6.0 refuse a `Knock`.
-    package static let withoutID: String = "a node without an id"
-
     package let code: Code
     /// A sentence for people.
     package let reason: String
@@ -164,8 +164,23 @@ package struct HandshakeRefusal: Equatable, Sendable {
         self.reason = reason
     }
 
-    package var answersKnock: Bool {
-        code == .callsBack || code == .noAddress || reason == Self.withoutID
+    package var answersKnock: Bool { code == .callsBack || code == .noAddress }
+
+    /// The reason, for the log and the status. A server with a retired protocol advises a rolling
+    /// upgrade, so its advice is replaced.
+    package var explanation: String {
+        guard Self.retiredProtocol(in: reason) != nil else { return reason }
+        return "\(reason.prefix { $0 != ":" }): \(PeerVersion.restartRemedy)"
+    }
+
+    /// The protocol that a reason names, if this release no longer speaks it. A refusal has no
+    /// field for the sender's versions, so this reads the sentence of `Handshake.objection`.
+    package static func retiredProtocol(in reason: String) -> UInt64? {
+        let words = reason.prefix { $0 != "," }.split(separator: " ").suffix(4)
+        guard words.starts(with: ["speaks", "protocol", "version"]),
+            let number = words.last.flatMap({ UInt64($0) }), PeerVersion.isRetired(number)
+        else { return nil }
+        return number
     }
 
     /// Reads what can be read.

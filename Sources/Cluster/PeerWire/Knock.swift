@@ -15,7 +15,7 @@ package struct Knock: Equatable, Sendable {
 
     /// nil for any other hello.
     package init?(_ hello: Handshake) {
-        guard hello.role == .node, hello.node == nil, hello.common?.answersKnocks == true,
+        guard hello.role == .node, hello.node == nil, hello.common != nil,
             let sender = UInt32(exactly: hello.incarnation.high), sender > 0,
             let receiver = UInt32(exactly: hello.incarnation.low), receiver > 0
         else { return nil }

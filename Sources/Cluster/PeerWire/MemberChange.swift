@@ -18,14 +18,6 @@ package enum MemberChange: Equatable, Sendable {
         }
     }
 
-    /// Who speaks less does not know it.
-    var spoken: PeerVersion {
-        switch self {
-        case .add, .promote, .remove: .v3
-        case .move: .v5
-        }
-    }
-
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         let kind = try cursor.integer(bytes, as: UInt8.self)
         let node = NodeID(try cursor.integer(bytes))

@@ -14,7 +14,7 @@ package struct MissingEvents: OptionSet, Sendable {
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 }
 
-/// Asks a node whether removals affect the range of a `SliceRequest`. Needs `PeerVersion.v8`.
+/// Asks a node whether removals affect the range of a `SliceRequest`.
 package struct MissingCheck: Equatable, Sendable {
     /// A removed event keeps no start_time. It is taken to have started at most this long after it
     /// was recorded, which allows for a wrong time zone.

@@ -5,22 +5,21 @@ package import Transparency
 /// The health report that nodes exchange once a second.
 package struct NodeHealth: Equatable, Sendable {
     package let disk: DiskSpace
-    /// The sender's wall clock; nil from who speaks less than `PeerVersion.v4`.
-    package let clock: Timestamp?
-    /// How far the sender's tree over all events is; nil from who has none, or speaks less than
-    /// `PeerVersion.v5`.
+    /// The sender's wall clock.
+    package let clock: Timestamp
+    /// How far the sender's tree over all events is; nil from who has none.
     package let tree: TreeRoot?
     /// The greatest tree that the sender knows a majority of the voters to have.
     package let agreed: TreeRoot?
-    /// These two are sent only with `agreed`, from `PeerVersion.v6` on.
+    /// These two are sent only with `agreed`.
     package var archive: ArchiveSummary?
     /// An integrity report that the sender wants its leader to record.
     package var report: IntegrityReport?
-    /// The id of the sender's newest signing key. Sent only with a tree, from `PeerVersion.v6` on.
+    /// The id of the sender's newest signing key. Sent only with a tree.
     package var keyID: UInt32?
 
     package init(
-        disk: DiskSpace, clock: Timestamp?, tree: TreeRoot? = nil, agreed: TreeRoot? = nil
+        disk: DiskSpace, clock: Timestamp, tree: TreeRoot? = nil, agreed: TreeRoot? = nil
     ) {
         self.agreed = agreed
         self.disk = disk
@@ -30,10 +29,6 @@ package struct NodeHealth: Equatable, Sendable {
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         disk = try DiskSpace(&cursor, bytes)
-        guard cursor.remaining > 0 else {
-            (clock, tree, agreed) = (nil, nil, nil)
-            return
-        }
         let clock = Timestamp(microseconds: try cursor.integer(bytes))
         // Reject values that could overflow later arithmetic.
         guard clock.microseconds.magnitude < 1 << 62 else {
@@ -50,19 +45,18 @@ package struct NodeHealth: Equatable, Sendable {
         try cursor.finish()
     }
 
-    package func append(to payload: inout [UInt8], speaking version: PeerVersion = .newest) {
+    package func append(to payload: inout [UInt8]) {
         disk.append(to: &payload)
-        guard version >= .v4, let clock else { return }
         payload.append(littleEndian: clock.microseconds)
-        guard version >= .v5, let tree else { return }
+        guard let tree else { return }
         tree.append(to: &payload)
         agreed?.append(to: &payload)
-        if version >= .v6, agreed != nil, archive != nil || report != nil {
+        if agreed != nil, archive != nil || report != nil {
             payload.append(archive == nil ? 0 : 1)
             archive?.append(to: &payload)
             payload.append(report == nil ? 0 : 1)
             report?.append(to: &payload)
         }
-        if version >= .v6, let keyID { payload.append(littleEndian: keyID) }
+        if let keyID { payload.append(littleEndian: keyID) }
     }
 }

@@ -58,14 +58,12 @@ package struct NodeStatus: Equatable, Sendable {
     package var membersIndex = LogIndex.zero
     package var members: [Member]
 
-    // From `PeerVersion.v4` on; of older nodes what stands here.
     package var rules = RulesInForce()
     /// Gateways at this node that do not know the newest rules which it knows.
     package var olderClients: UInt32 = 0
     /// Microseconds from the middle of all members' clocks to this node's; nil: nothing to compare.
     package var clockDifference: Int64?
 
-    // From `PeerVersion.v5` on.
     /// Members that the node reaches at another address than the log says: at these.
     package var elsewhere: [Records.Member] = []
     /// Microseconds that the newest entry's time is ahead of this node's clock, 0 where it is not; nil: not
@@ -82,32 +80,25 @@ package struct NodeStatus: Equatable, Sendable {
     /// When its certificate runs out, in seconds since 1970; 0 without one.
     package var certificateEnd: Int64 = 0
 
-    // From `PeerVersion.v6` on.
-    /// nil for older nodes.
     package var retention: RetentionStatus?
     package var handovers: HandoverCounts = .init()
-    /// nil for older nodes.
     package var connectivity: Connectivity?
     /// Everything acknowledged longer ago than this, when the status was made, is applied here.
-    /// `.max` when no such time is known; nil for older nodes.
-    package var staleMilliseconds: UInt32?
-    /// The newest ERASE entry that is applied, zero without one; nil for older nodes.
-    package var erasedThrough: LogIndex?
-    /// nil for older nodes.
+    /// `.max` when no such time is known.
+    package var staleMilliseconds: UInt32 = .max
+    /// The newest ERASE entry that is applied, zero without one.
+    package var erasedThrough: LogIndex = .zero
     package var signing: SigningStatus?
     /// The first thing that is wrong with its files, while that is not repaired.
     package var alteration: Alteration?
-    /// nil for older nodes.
     package var watches: WatchUsage?
-    /// nil for older nodes, and while the node has not measured its files.
+    /// nil while the node has not measured its files.
     package var space: SpaceUsage?
-    /// nil for older nodes, and with `--columns off`.
+    /// nil with `--columns off`.
     package var columns: ColumnStatus?
 
-    // From `PeerVersion.v7` on.
     package var shortage: RoomShortage?
 
-    // From `PeerVersion.v8` on.
     package var setAside: [SetAsideStatus] = []
     /// The node ignores the leader, whose log contradicts its own.
     package var contradictsLeader: Bool = false
@@ -115,7 +106,6 @@ package struct NodeStatus: Equatable, Sendable {
     /// that does not serve.
     package var readerCount: Int = 1
 
-    // From `PeerVersion.v10` on.
     package var host: HostCondition = .init()
 
     package init(node: NodeID) {
@@ -153,39 +143,30 @@ package struct NodeStatus: Equatable, Sendable {
         let count = try cursor.integer(bytes, as: UInt32.self)
         members = []
         for _ in 0..<count { members.append(try Member(&cursor, bytes)) }
-        if cursor.remaining > 0 {
-            rules = try RulesInForce(&cursor, bytes)
-            olderClients = try cursor.integer(bytes)
-            let difference = try cursor.integer(bytes, as: Int64.self)
-            clockDifference = difference == .min ? nil : difference
+        rules = try RulesInForce(&cursor, bytes)
+        olderClients = try cursor.integer(bytes)
+        clockDifference = try cursor.integer(bytes, unless: Int64.min)
+        for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
+            let id = NodeID(try cursor.integer(bytes))
+            elsewhere.append(Records.Member(id: id, address: try cursor.text(bytes)))
         }
-        if cursor.remaining > 0 {
-            for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
-                let id = NodeID(try cursor.integer(bytes))
-                elsewhere.append(Records.Member(id: id, address: try cursor.text(bytes)))
-            }
-            let ahead: UInt64 = try cursor.integer(bytes)
-            logAhead = ahead == .max ? nil : ahead
-            let difference: Int64 = try cursor.integer(bytes)
-            withheldDifference = difference == .min ? nil : difference
-            treeSize = try cursor.integer(bytes)
-            checkpointSize = try cursor.integer(bytes)
-            let differed: UInt64 = try cursor.integer(bytes)
-            differedFrom = differed == .max ? nil : Sequence(differed)
-            certificateEnd = try cursor.integer(bytes)
-            // Reject values that could overflow later arithmetic.
-            guard certificateEnd.magnitude < 1 << 38 else {
-                throw ByteDefect(offset: cursor.offset - 8)
-            }
+        logAhead = try cursor.integer(bytes, unless: UInt64.max)
+        withheldDifference = try cursor.integer(bytes, unless: Int64.min)
+        treeSize = try cursor.integer(bytes)
+        checkpointSize = try cursor.integer(bytes)
+        differedFrom = try cursor.integer(bytes, unless: UInt64.max).map { Sequence($0) }
+        certificateEnd = try cursor.integer(bytes)
+        // Reject values that could overflow later arithmetic.
+        guard certificateEnd.magnitude < 1 << 38 else {
+            throw ByteDefect(offset: cursor.offset - 8)
         }
-        guard cursor.remaining > 0 else { return }
         if try cursor.flag(bytes) { retention = try RetentionStatus(&cursor, bytes) }
         handovers = try HandoverCounts(&cursor, bytes)
         if try cursor.flag(bytes) { connectivity = try Connectivity(&cursor, bytes) }
-        if try cursor.flag(bytes) {
-            staleMilliseconds = try cursor.integer(bytes, as: UInt32.self)
-        }
-        if try cursor.flag(bytes) { erasedThrough = LogIndex(try cursor.integer(bytes)) }
+        guard try cursor.flag(bytes) else { throw ByteDefect(offset: cursor.offset - 1) }
+        staleMilliseconds = try cursor.integer(bytes)
+        guard try cursor.flag(bytes) else { throw ByteDefect(offset: cursor.offset - 1) }
+        erasedThrough = LogIndex(try cursor.integer(bytes))
         if try cursor.flag(bytes) { signing = try SigningStatus(&cursor, bytes) }
         if try cursor.flag(bytes) { alteration = try Alteration(&cursor, bytes) }
         if try cursor.flag(bytes) { watches = try WatchUsage(&cursor, bytes) }
@@ -217,10 +198,10 @@ package struct NodeStatus: Equatable, Sendable {
         if cursor.remaining > 0 { columns = try ColumnStatus(&cursor, bytes) }
     }
 
-    package func append(to payload: inout [UInt8], speaking version: PeerVersion = .newest) {
+    package func append(to payload: inout [UInt8]) {
         payload.append(littleEndian: node.value)
         payload.append(role.rawValue)
-        payload.append(serves ? UInt8(clamping: version >= .v8 ? max(readerCount, 1) : 1) : 0)
+        payload.append(serves ? UInt8(clamping: max(readerCount, 1)) : 0)
         payload.append(littleEndian: term.value)
         payload.append(littleEndian: leader?.value ?? 0)
         payload.append(littleEndian: commit.value)
@@ -229,17 +210,13 @@ package struct NodeStatus: Equatable, Sendable {
         payload.append(littleEndian: nextSequence.value)
         payload.append(littleEndian: heardMilliseconds)
         payload.append(littleEndian: logBytes)
-        var storage: StorageStatus = self.storage
-        if version < .v6 { storage.compaction = storage.compaction.withoutExpiry }
         storage.append(to: &payload)
         payload.append(littleEndian: membersIndex.value)
         payload.append(littleEndian: UInt32(members.count))
         for member in members { member.append(to: &payload) }
-        guard version >= .v4 else { return }
         rules.append(to: &payload)
         payload.append(littleEndian: olderClients)
         payload.append(littleEndian: clockDifference ?? .min)
-        guard version >= .v5 else { return }
         payload.append(littleEndian: UInt32(elsewhere.count))
         for member in elsewhere {
             payload.append(littleEndian: member.id.value)
@@ -251,16 +228,15 @@ package struct NodeStatus: Equatable, Sendable {
         payload.append(littleEndian: checkpointSize)
         payload.append(littleEndian: differedFrom?.value ?? .max)
         payload.append(littleEndian: certificateEnd)
-        guard version >= .v6 else { return }
         payload.append(retention == nil ? 0 : 1)
         retention?.append(to: &payload)
         handovers.append(to: &payload)
         payload.append(connectivity == nil ? 0 : 1)
         connectivity?.append(to: &payload)
-        payload.append(staleMilliseconds == nil ? 0 : 1)
-        if let staleMilliseconds { payload.append(littleEndian: staleMilliseconds) }
-        payload.append(erasedThrough == nil ? 0 : 1)
-        if let erasedThrough { payload.append(littleEndian: erasedThrough.value) }
+        payload.append(1)
+        payload.append(littleEndian: staleMilliseconds)
+        payload.append(1)
+        payload.append(littleEndian: erasedThrough.value)
         payload.append(signing == nil ? 0 : 1)
         signing?.append(to: &payload)
         payload.append(alteration == nil ? 0 : 1)
@@ -270,21 +246,20 @@ package struct NodeStatus: Equatable, Sendable {
         payload.append(littleEndian: storage.compaction.figures.expired)
         payload.append(littleEndian: storage.compaction.total.expired)
         payload.append(littleEndian: storage.compaction.caseHolds)
-        appendOptionalParts(to: &payload, speaking: version)
+        appendOptionalParts(to: &payload)
     }
 
-    private func appendOptionalParts(to payload: inout [UInt8], speaking version: PeerVersion) {
-        let shortage = version >= .v7 ? shortage : nil
-        let stores = setAside.prefix(version >= .v8 ? SetAsideStatus.limit : 0)
+    private func appendOptionalParts(to payload: inout [UInt8]) {
+        let stores = setAside.prefix(SetAsideStatus.limit)
         var present: UInt8 = (space == nil ? 0 : 1) | (shortage == nil ? 0 : 2)
         if !stores.isEmpty { present |= 4 }
-        if version >= .v8, contradictsLeader { present |= 8 }
-        let effect = version >= .v8 ? storage.compaction.effect : nil
-        if version >= .v8, storage.compaction.isMeasuring { present |= 0x40 }
+        if contradictsLeader { present |= 8 }
+        let effect = storage.compaction.effect
+        if storage.compaction.isMeasuring { present |= 0x40 }
         if effect != nil { present |= 0x80 }
-        let removed = version.reportsRemovedAmount ? storage.compaction.removed : nil
+        let removed = storage.compaction.removed
         if removed != nil { present |= 0x10 }
-        let hasHost = version.reportsHostCondition && host != HostCondition()
+        let hasHost = host != HostCondition()
         if hasHost { present |= 0x20 }
         payload.append(present)
         space?.append(to: &payload)
@@ -295,6 +270,16 @@ package struct NodeStatus: Equatable, Sendable {
         removed?.append(to: &payload)
         if hasHost { host.append(to: &payload) }
         columns?.append(to: &payload)
+    }
+}
+
+extension ByteCursor {
+    /// Reads an integer for which `absent` stands for nil.
+    fileprivate mutating func integer<Value: FixedWidthInteger & BitwiseCopyable>(
+        _ bytes: Span<UInt8>, unless absent: Value
+    ) throws(ByteDefect) -> Value? {
+        let value = try integer(bytes, as: Value.self)
+        return value == absent ? nil : value
     }
 }
 

@@ -2,7 +2,6 @@ package import Bytes
 package import Records
 
 /// The heartbeat that each event loop of a gateway sends to the nodes that it hears.
-/// `PeerVersion.v6`.
 package struct GatewayPresence: Equatable, Sendable {
     package static let periodNanoseconds: UInt64 = 500_000_000
 
@@ -34,12 +33,10 @@ package struct GatewayPresence: Equatable, Sendable {
     }
 }
 
-/// How well a node could lead, as it tells its peers. `PeerVersion.v6`.
+/// How well a node could lead, as it tells its peers.
 package struct LeaderFitness: Equatable, Sendable {
     /// Gateways that reach it in both directions, with all their loops.
     package var gateways: UInt16 = 0
-    /// Gateways of an older release are connected. They are not counted.
-    package var hasOlderGateways: Bool = false
     /// A majority of the voters agree on another time.
     package var isClockWrong: Bool = false
     /// It reaches enough voters to win an election.
@@ -51,7 +48,7 @@ package struct LeaderFitness: Equatable, Sendable {
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         gateways = try cursor.integer(bytes)
-        hasOlderGateways = try cursor.flag(bytes)
+        _ = try cursor.flag(bytes)  // Unused.
         isClockWrong = try cursor.flag(bytes)
         reachesMajority = try cursor.flag(bytes)
         hasYielded = try cursor.flag(bytes)
@@ -59,13 +56,13 @@ package struct LeaderFitness: Equatable, Sendable {
 
     func append(to payload: inout [UInt8]) {
         payload.append(littleEndian: gateways)
-        for flag in [hasOlderGateways, isClockWrong, reachesMajority, hasYielded] {
+        for flag in [false, isClockWrong, reachesMajority, hasYielded] {
             payload.append(flag ? 1 : 0)
         }
     }
 }
 
-/// A node's fitness and wall clock, for one peer. `PeerVersion.v6`.
+/// A node's fitness and wall clock, for one peer.
 package struct FitnessReport: Equatable, Sendable {
     package let fitness: LeaderFitness
     package let clock: Timestamp

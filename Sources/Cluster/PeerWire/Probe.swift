@@ -1,7 +1,7 @@
 package import Bytes
 package import Records
 
-/// A round trip between two nodes, from `PeerVersion.v6` on. It measures the line, and dates what
+/// A round trip between two nodes. It measures the line, and dates what
 /// the reply says: the reply was made after the request was sent, however long either one waited.
 package struct Probe: Equatable, Sendable {
     /// A leader's statement: everything that was committed `ageNanoseconds` before the reply was

@@ -16,8 +16,6 @@ package struct Query: Equatable, Sendable {
         /// One revision of a unique_id (nil: the newest), or all of them.
         case event(
             uniqueID: [UInt8], revision: Revision?, history: Bool, reach: EventReach = .all)
-        case page(PageRequest)
-        /// Asked of nodes that speak `PeerVersion.v5`.
         case slice(SliceRequest)
     }
 
@@ -50,7 +48,6 @@ package struct Query: Equatable, Sendable {
             subject = .event(
                 uniqueID: uniqueID, revision: revision == .zero ? nil : revision, history: history,
                 reach: try EventReach.ending(&cursor, bytes))
-        case 1: subject = .page(try PageRequest(&cursor, bytes))
         case 2: subject = .slice(try SliceRequest(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset)
         }
@@ -71,9 +68,6 @@ package struct Query: Equatable, Sendable {
             payload.append(littleEndian: revision?.value ?? 0)
             payload.append(counted: uniqueID)
             reach.append(toEndOf: &payload)
-        case .page(let request):
-            payload.append(1)
-            request.append(to: &payload)
         case .slice(let request):
             payload.append(2)
             request.append(to: &payload)
@@ -86,50 +80,9 @@ package struct Query: Equatable, Sendable {
     }
 }
 
-/// A stretch of events in sequence order, as many as fit `byteLimit`.
-package struct PageRequest: Equatable, Sendable {
-    package var from: Sequence
-    /// Exclusive; nil for as far as there is.
-    package var until: Sequence?
-    package var filter: EventFilter
-    /// Bytes of rows after which the page ends.
-    package var byteLimit: UInt32
-    /// When there is nothing from `from` on yet, wait for it (within the node's own bound).
-    package var waits: Bool
-
-    package init(
-        from: Sequence, until: Sequence?, filter: EventFilter, byteLimit: UInt32, waits: Bool
-    ) {
-        self.from = from
-        self.until = until
-        self.filter = filter
-        self.byteLimit = byteLimit
-        self.waits = waits
-    }
-
-    init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        from = Sequence(try cursor.integer(bytes))
-        let end = try cursor.integer(bytes, as: UInt64.self)
-        until = end == .max ? nil : Sequence(end)
-        byteLimit = try cursor.integer(bytes)
-        waits = try cursor.integer(bytes, as: UInt8.self) != 0
-        filter = try EventFilter(&cursor, bytes)
-        filter.reach = try EventReach.ending(&cursor, bytes)
-    }
-
-    func append(to payload: inout [UInt8]) {
-        payload.append(littleEndian: from.value)
-        payload.append(littleEndian: until?.value ?? .max)
-        payload.append(littleEndian: byteLimit)
-        payload.append(waits ? 1 : 0)
-        filter.append(to: &payload)
-        filter.reach.append(toEndOf: &payload)
-    }
-}
-
-/// What every version asks for, without the reach.
+/// The first part of a slice's filter.
 extension EventFilter {
-    /// In the byte of the state: a query follows the search term. It needs `PeerVersion.v6`.
+    /// In the byte of the state: a query follows the search term.
     private static let queryBit: UInt8 = 0x80
     /// In the byte of the resources: `wantsRemovals`.
     private static let removalsBit: UInt8 = 0x80
@@ -187,8 +140,7 @@ extension EventFilter {
     }
 }
 
-/// Ends a query, and stands there only where it is bounded: only logs whose nodes all speak version 5 know readers who
-/// do not see everything.
+/// Ends a query, and is encoded only for a reader who does not see everything.
 extension EventReach {
     static func ending(
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
@@ -238,8 +190,7 @@ package struct RowsHead: Equatable, Sendable {
     package var end: Sequence
     /// Milliseconds since this node last heard a leader; 0 for reads that are not stale.
     package var staleMilliseconds: UInt32
-    /// nil unless events that the query asks for may have expired. That takes rules 4, so every
-    /// gateway that gets it speaks `PeerVersion.v6`.
+    /// nil unless events that the query asks for may have expired.
     package var horizon: ExpiryHorizon?
     /// In the form `export`: expired events that have no row. Sent only with `horizon`.
     package var expiredCount: UInt64 = 0

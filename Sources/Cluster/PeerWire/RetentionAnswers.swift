@@ -105,9 +105,9 @@ package struct CompactionEstimate: Equatable, Sendable {
     package var rows: [Row] = []
     /// The place of the segment behind the last row; zero behind the last of all.
     package var next: UInt64 = 0
-    /// From `PeerVersion.v8` on; nil unless events would be dropped.
+    /// nil unless events would be dropped.
     package var drop: DropPreview?
-    /// This page's share. `ClusterReply` encodes it; nil from older leaders.
+    /// This page's share. `ClusterReply` encodes it.
     package var effect: CompactionEffect?
     /// The readers that would lose something; nil unless they were asked for. Needs `effect`.
     package var readers: [ReaderLoss]?
@@ -139,7 +139,6 @@ package struct CompactionEstimate: Equatable, Sendable {
             payload.append(littleEndian: row.kept)
             row.figures.append(to: &payload)
         }
-        // Only gateways that know the policy `expire` ask for it.
         guard drop != nil || rows.contains(where: { $0.figures.expired > 0 }) else { return }
         for row in rows { payload.append(littleEndian: row.figures.expired) }
         drop?.append(to: &payload)

@@ -1,7 +1,7 @@
 import Bytes
 import Records
 
-/// A node's checkpoint signing status. `PeerVersion.v6`.
+/// A node's checkpoint signing status.
 package struct SigningStatus: Equatable, Sendable {
     /// The id of its newest key, as in the verifier key; nil if it cannot sign.
     package let keyID: UInt32?

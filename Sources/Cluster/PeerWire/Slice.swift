@@ -1,7 +1,7 @@
 package import Bytes
 package import Records
 
-// The question that search, replay and follow share, from `PeerVersion.v5` on. A slice is as much of the log as a node reads
+// The question that search, replay and follow share. A slice is as much of the log as a node reads
 // at a time; the next question goes on where it ended.
 
 /// A part of the log to be read: a stretch in either direction, or some events by their sequences.
@@ -16,8 +16,6 @@ package struct SliceRequest: Equatable, Sendable {
         case rows = 2
         /// Its place, and a row with what names it.
         case summaries = 3
-        /// Nothing of each: `EventSums` of all of them.
-        case sums = 4
         /// The place and recording time of every event, matching or not. Pruned runs have no times
         /// and are skipped.
         case moments = 5
@@ -25,8 +23,7 @@ package struct SliceRequest: Equatable, Sendable {
         case listings = 6
         /// The place and Merkle leaf data (`EvidenceRow`) of everything stored.
         case evidence = 7
-        /// The same with only what follows from signed bytes. This form and the following ones need
-        /// `PeerVersion.v6`.
+        /// The same with only what follows from signed bytes.
         case signedEvidence = 8
         /// The place and `RemovalMark` of each stub and each event that an erasure hides.
         case removed = 9
@@ -46,8 +43,6 @@ package struct SliceRequest: Equatable, Sendable {
 
         /// Whether it has a row for every sequence, whatever the filter says.
         package var isEvidence: Bool { self == .evidence || self == .signedEvidence }
-
-        package var spoken: PeerVersion { rawValue >= Self.signedEvidence.rawValue ? .v6 : .v5 }
     }
 
     /// Events of one question by their sequences.
@@ -82,9 +77,6 @@ package struct SliceRequest: Equatable, Sendable {
     private static let checkBit: UInt8 = 0x80
     /// In the same byte: `fields` follows.
     private static let fieldsBit: UInt8 = 0x40
-
-    /// The first protocol whose nodes can answer it.
-    package var spoken: PeerVersion { max(form.spoken, filter.spoken, fields == .all ? .v5 : .v8) }
 
     package init(
         from: Sequence, until: Sequence?, form: Form, byteLimit: UInt32, filter: EventFilter
@@ -234,7 +226,7 @@ package struct Slice: Equatable, Sendable {
     package var rows: [UInt8] = []
 
     /// Whether it stands for damaged events and no match, so that a reader may continue at `head.next`.
-    /// The receiver sets it, because only nodes of `PeerVersion.v8` say where damage ends.
+    /// The receiver derives it from `head`.
     package var isGap: Bool = false
 
     package init(head: RowsHead) { self.head = head }

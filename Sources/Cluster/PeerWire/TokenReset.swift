@@ -10,8 +10,6 @@ package struct TokenReset: Equatable, Sendable {
         case done = 0
         case pending = 1
         case noLeader = 2
-        /// The leader speaks a protocol before `PeerVersion.v8`.
-        case olderLeader = 3
     }
 
     package let id: TokenID

@@ -20,13 +20,13 @@ package enum TreeItem: Equatable, Sendable {
     /// The proof that the newest checkpoint continues the tree with so many leaves, and that
     /// checkpoint.
     case consistency(from: UInt64)
-    /// The hashes that lead from an event to the root of the tree of this size. From `PeerVersion.v6` on.
+    /// The hashes that lead from an event to the root of the tree of this size.
     case inclusionPath(Sequence, size: UInt64)
     /// The size of the newest committed checkpoint, as 8 bytes. Only a leader responds, after a
-    /// majority has confirmed that it leads. From `PeerVersion.v6` on.
+    /// majority has confirmed that it leads.
     case checkpointSize
     /// Whether the log has an anchor of this holder, at this size or a larger one. If not, the leader
-    /// proposes one and responds `damaged` until it is committed. From `PeerVersion.v6` on.
+    /// proposes one and responds `damaged` until it is committed.
     case anchor(holder: UInt64, size: UInt64)
 
     /// Kind and numbers as they stand in a `Fetch`; nil for what cannot be.

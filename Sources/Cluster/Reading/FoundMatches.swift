@@ -42,11 +42,11 @@ struct FoundMatches: Sendable {
     /// Appends an event's row, which is complete after `fillHashes`.
     mutating func appendRow(
         _ record: RecordView, in bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp,
-        noteBytes: Int? = nil, includesOutcome: Bool, fields: RowFields
+        noteBytes: Int? = nil, fields: RowFields
     ) {
         let offset = EventRow.appendUnhashed(
             record, in: bytes, sequence: sequence, recordedAt: recordedAt, noteBytes: noteBytes,
-            includesOutcome: includesOutcome, fields: fields, to: &rows)
+            includesOutcome: true, fields: fields, to: &rows)
         guard let offset else { return }
         leaves.add(record, in: bytes, sequence: sequence, recordedAt: recordedAt)
         hashOffsets.append(offset)

@@ -1,6 +1,6 @@
 package import Columns
 package import Ledger
-package import PeerWire
+import PeerWire
 package import Records
 package import RevisionTables
 package import SegmentLog
@@ -24,8 +24,6 @@ package struct ReadContext {
     private static let rowsPerLookup = 64
     /// Look-ups that were made in the index of revisions, beside those in blocks of tables.
     package private(set) var lookups = 0
-    /// Gateways before `PeerVersion.v6`.
-    package var olderClients: [ClientID] = []
     /// nil while columns are off.
     package var columnFiles: ColumnFileState?
     /// The last entry that is in this node's files.
@@ -63,8 +61,8 @@ package struct ReadContext {
                     for: request, client, head, uniqueID, revision: revision, history: history)
             }
         }
-        guard let (request, layout) = query.slice else { preconditionFailure("\(query)") }
-        return try job(for: request, layout, id: query.id, of: client, stale: stale)
+        guard case .slice(let request) = query.subject else { preconditionFailure("\(query)") }
+        return try job(for: request, id: query.id, of: client, stale: stale)
     }
 
     private func head(_ id: UInt64, _ stale: UInt32) -> RowsHead {
@@ -80,12 +78,10 @@ package struct ReadContext {
         _ request: SliceRequest, _ layout: ReadJob.Layout, _ client: ClientID, _ head: RowsHead,
         hidden: [Sequence], _ pieces: [ReadJob.Piece]
     ) -> ReadJob {
-        var job = ReadJob(
+        ReadJob(
             request, layout: layout, for: client, head: head, hidden: hidden, pieces: pieces,
             archive: catalogue.archive, tables: tables,
             indexed: min(ledger.index.firstSequence, tables.nextSequence))
-        job.includesOutcome = !olderClients.contains(client)
-        return job
     }
 
     // MARK: One event
@@ -165,8 +161,7 @@ package struct ReadContext {
     // MARK: Slices
 
     mutating func job(
-        for request: SliceRequest, _ layout: ReadJob.Layout, id: UInt64, of client: ClientID,
-        stale: UInt32
+        for request: SliceRequest, id: UInt64, of client: ClientID, stale: UInt32
     ) throws(IndexDamage) -> ReadJob {
         var head = head(id, stale)
         let until = max(min(request.until ?? head.end, head.end), request.from)
@@ -208,7 +203,7 @@ package struct ReadContext {
                 in: .administersCluster)
         }
         var job: ReadJob = job(
-            request, layout, client, head, hidden: ledger.retention.hidden(in: seen), pieces)
+            request, .slice, client, head, hidden: ledger.retention.hidden(in: seen), pieces)
         job.erasedRevisions = request.filter.uniqueID.flatMap(ledger.erased)?.sequences ?? []
         job.removals = RemovalReading(request, ledger)
         job.columns = columnPlan(for: request, whole: whole, stretch: stretch)

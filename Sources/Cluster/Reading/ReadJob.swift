@@ -81,8 +81,6 @@ package struct ReadJob: Sendable {
     var ownerCheck: OwnerCheck?
     /// Whether events that a compaction took away have rows that say so; else they have none.
     var showsCompacted = false
-    /// False for gateways before `PeerVersion.v6`, which get the rows of their release.
-    var includesOutcome: Bool = true
     /// Bytes of entries after which it ends.
     var entryLimit = ReadJob.entryBytes
     package private(set) var pieces: [Piece]

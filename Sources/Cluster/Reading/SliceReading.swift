@@ -300,7 +300,7 @@ struct SliceReading {
         case .removed: return takeRemoved(stored, sequence)
         case .removalRecords: return try takeRemovalRecord(stored, of: entry, sequence, recordedAt)
         case .records: return try takeStored(stored, of: entry, sequence, recordedAt)
-        case .count, .places, .rows, .summaries, .sums, .aggregate, .runs, .moments, .listings,
+        case .count, .places, .rows, .summaries, .aggregate, .runs, .moments, .listings,
             .export:
             break
         }
@@ -374,7 +374,7 @@ struct SliceReading {
             return exportErased(sequence, recordedAt, leafHash, isNamed: isNamed)
         }
         // An erased event has nothing that could be summed.
-        guard job.request.form != .sums, !job.request.form.isTable,
+        guard !job.request.form.isTable,
             filter.acceptsErased(isNamed: isNamed)
         else { return }
         let start = found.rows.count
@@ -404,17 +404,15 @@ struct SliceReading {
         case .export where options.listsRevisions: break
         case .rows, .export:
             found.appendRow(
-                record, in: bytes, sequence, recordedAt, includesOutcome: job.includesOutcome,
+                record, in: bytes, sequence, recordedAt,
                 fields: job.request.fields)
         case .summaries:
             EventRow.appendSummary(
-                record, in: bytes, sequence: sequence, includesOutcome: job.includesOutcome,
+                record, in: bytes, sequence: sequence,
                 to: &found.rows)
         case .listings:
             found.appendRow(
-                record, in: bytes, sequence, recordedAt, noteBytes: 200,
-                includesOutcome: job.includesOutcome, fields: .all)
-        case .sums: EventSums.appendFacts(record, in: bytes, to: &found.rows)
+                record, in: bytes, sequence, recordedAt, noteBytes: 200, fields: .all)
         case .aggregate:
             RunFacts.append(record, in: bytes, job.request.grouping.attributes, to: &found.rows)
         case .runs: RunFacts.append(record, in: bytes, RunTable.attributes, to: &found.rows)

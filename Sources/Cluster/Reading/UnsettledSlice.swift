@@ -93,20 +93,6 @@ package struct UnsettledSlice: Sendable {
         head.next = request.isFalling ? last.lowerBound : last.upperBound
     }
 
-    private var sums: [UInt8] {
-        var sums = EventSums()
-        for match in found.matches {
-            do throws(ByteDefect) {
-                try sums.add(match.row, of: found.rows.span, at: match.place)
-            } catch {
-                preconditionFailure("facts of \(match.place.sequence): \(error)")
-            }
-        }
-        var bytes: [UInt8] = []
-        sums.append(to: &bytes)
-        return bytes
-    }
-
     /// The part of an `ExportSlice` that precedes its rows.
     private var exportHead: [UInt8] {
         var export = ExportSlice()
@@ -128,7 +114,6 @@ package struct UnsettledSlice: Sendable {
         slice.matchCount = UInt32(matches.count)
         switch request.form {
         case .count: break
-        case .sums: rows = sums
         case .aggregate: rows = RunFacts.aggregate(found, request.grouping)
         case .runs: rows = RunFacts.table(found, request.runs)
         case .places, .rows, .summaries, .moments, .listings, .evidence, .signedEvidence,

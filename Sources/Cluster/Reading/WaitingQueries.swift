@@ -23,7 +23,6 @@ package struct WaitingQueries {
         let client: ClientID
         let id: UInt64
         let request: SliceRequest
-        let layout: ReadJob.Layout
         let deadline: Instant
         let fingerprint: ReadFingerprint
     }
@@ -101,12 +100,12 @@ package struct WaitingQueries {
             }
             let (query, client) = (question.query, question.client)
             let fingerprint = ReadFingerprint(query.subject)
-            if let (request, layout) = query.slice, request.waits,
+            if case .slice(let request) = query.subject, request.waits,
                 context.ledger.nextSequence <= request.from
             {
                 parked.append(
                     Parked(
-                        client: client, id: query.id, request: request, layout: layout,
+                        client: client, id: query.id, request: request,
                         deadline: context.now.advanced(byNanoseconds: patienceNanoseconds),
                         fingerprint: fingerprint))
                 lowestAwaited = min(lowestAwaited ?? request.from, request.from)
@@ -138,7 +137,7 @@ package struct WaitingQueries {
             jobs.append(
                 try plan(slice.fingerprint) { () throws(IndexDamage) in
                     try context.job(
-                        for: slice.request, slice.layout, id: slice.id, of: slice.client, stale: 0)
+                        for: slice.request, id: slice.id, of: slice.client, stale: 0)
                 })
         }
     }
@@ -151,16 +150,5 @@ package struct WaitingQueries {
         var job = try makeJob()
         job.fingerprint = fingerprint
         return job
-    }
-}
-
-extension Query {
-    /// The slice that it asks for, in the words of any version.
-    var slice: (SliceRequest, ReadJob.Layout)? {
-        switch subject {
-        case .event: nil
-        case .page(let page): (SliceRequest(page), .rows)
-        case .slice(let request): (request, .slice)
-        }
     }
 }

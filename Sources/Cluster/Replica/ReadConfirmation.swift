@@ -71,7 +71,6 @@ extension Replica {
         var context = ReadContext(
             log.ledger, log.catalogue, log.index.tables, leader: log.consensus.leader,
             staleMilliseconds: staleMilliseconds(now: now), now: now, held: { cache[$0] })
-        context.olderClients = clients.filter { $0.version < .v6 }.map(\.id)
         context.columnFiles = archive.columns.fileState(log)
         context.durableIndex = log.consensus.durablePosition.index
         return context

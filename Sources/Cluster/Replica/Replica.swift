@@ -169,10 +169,8 @@ package struct Replica {
             case .nodeHealth:
                 var cursor = ByteCursor(payload)
                 let health = try NodeHealth(&cursor, bytes)
-                if let clock = health.clock,
-                    !isProbed(peer) || log.placement.isPrompt(peer, now: turn.now)
-                {
-                    clocks.note(clock, of: peer, now: turn.now)
+                if log.placement.isPrompt(peer, now: turn.now) {
+                    clocks.note(health.clock, of: peer, now: turn.now)
                 }
                 log.disks.note(health.disk, of: peer, now: turn.now)
                 tree.note(health, of: peer)
@@ -204,8 +202,6 @@ package struct Replica {
         try log.receive(received, from: peer, &turn)
         if case .appendRequest(let request) = received.message, request.term == log.consensus.term {
             heardLeaderAt = turn.now
-            // An older leader replies to no probes. Its append may have been long on its way.
-            if !isProbed(peer) { freshness.heard(commit: request.commit, at: turn.now) }
         }
         heed(&turn)
     }

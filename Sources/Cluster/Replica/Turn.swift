@@ -72,8 +72,6 @@ package enum ReplicaNotice: Equatable, Sendable {
     case damaged(file: String)
     /// The disk returned a new segment wrong. The old file stays, and the work is tried again.
     case miswritten(file: String)
-    /// Somebody of an older release asked for this, and it fits into no frame of that release.
-    case tooLong(String, byteCount: Int)
     /// What the peer sent is not what was asked for.
     case fetchedWrong(NodeID)
     case peerRefused(NodeID, String)

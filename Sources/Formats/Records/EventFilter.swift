@@ -4,8 +4,7 @@ package struct EventFilter: Equatable, Sendable {
         case auditEvents = 0
         case administration = 1
         case all = 2
-        /// All administrative events, and the audit events that meet the conditions. Only for
-        /// nodes of `PeerVersion.v6`.
+        /// All administrative events, and the audit events that meet the conditions.
         case allAdministration = 3
     }
 
@@ -34,12 +33,12 @@ package struct EventFilter: Equatable, Sendable {
     /// Exclusive bounds on an event's duration, in microseconds. Running events have no duration.
     package var longerThan: UInt64?
     package var shorterThan: UInt64?
-    /// Further conditions; add them with `require`. Only for nodes of `PeerVersion.v6`.
+    /// Further conditions; add them with `require`.
     package var query: QueryExpression?
     /// The applications whose events the reader may see.
     package var reach = EventReach.all
     /// Whether to also return `RemovalRow`s, which report removed events. They are filtered only by
-    /// `reach`, not by the other conditions. Needs `PeerVersion.v8`.
+    /// `reach`, not by the other conditions.
     package var wantsRemovals: Bool = false
 
     package enum State: UInt8, Sendable {
@@ -62,13 +61,7 @@ package struct EventFilter: Equatable, Sendable {
     /// The oldest peer protocol version that can encode this filter.
     package var spoken: PeerVersion {
         let texts = [search] + (query?.terms ?? []).map(\.textCondition)
-        if texts.contains(where: { $0?.wordEnds.isEmpty == false }) { return .v11 }
-        if wantsRemovals || writtenBy != nil { return .v8 }
-        if let query { return query.terms.contains(.alertsSuppressed) ? .v7 : .v6 }
-        let isPlain =
-            values.isEmpty && recordedSince == nil && recordedUntil == nil && longerThan == nil
-            && shorterThan == nil
-        return isPlain ? .v3 : .v5
+        return texts.contains { $0?.wordEnds.isEmpty == false } ? .v11 : .v10
     }
 
     /// Whether `time` is within the filter's bounds on the recording time.

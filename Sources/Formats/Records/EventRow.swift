@@ -10,7 +10,7 @@ package enum EventRow {
 
     /// Appends the row of `record` (in `bytes`) and a line feed to `output`. `noteBytes`: of notes there is their
     /// beginning alone, as text. `includesOutcome` is false for rows whose bytes are frozen: those in
-    /// proofs, and those for gateways before `PeerVersion.v6`. `fields` applies only to audit events.
+    /// proofs. `fields` applies only to audit events.
     package static func append(
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence, recordedAt: Timestamp,
         leaf: inout Leaf, noteBytes: Int? = nil, includesOutcome: Bool = false,
@@ -79,7 +79,7 @@ package enum EventRow {
     /// Appends what names an event and says when it ran, as a row.
     package static func appendSummary(
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence,
-        includesOutcome: Bool = false, to output: inout [UInt8]
+        to output: inout [UInt8]
     ) {
         RowWriter.append(atMost: byteLimit(of: record, noteBytes: 0), to: &output) { row in
             member("{\"unique_id\":", bytes, record.uniqueID, to: &row)
@@ -89,7 +89,7 @@ package enum EventRow {
                 member(",\"stop_time\":", bytes, stopTime, to: &row)
             }
             appendTimes(record, .all, to: &row)
-            if includesOutcome, record.resource == .auditEvent {
+            if record.resource == .auditEvent {
                 OutcomeDecision(of: record, in: bytes).append(.all, to: &row)
                 if record.isLateStart { row.append(",\"current\":false") }
             }

@@ -6,34 +6,11 @@
 /// What processes say to each other. A connection speaks the highest version that both ends know, so a
 /// frame has what a version brought only where that is spoken.
 package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
-    /// Builds before release 0.1.0; the oldest that this one speaks with.
-    case v3 = 3
-    /// Release 0.1.0. Status and health tell the log's rules, older gateways and clocks; rules can be
-    /// raised.
-    case v4 = 4
-    /// Release 0.2.0: slices, the signed tree, files longer than a frame.
-    case v5 = 5
-    /// Release 0.3.0: probes, leases, aggregates, complete exports.
-    case v6 = 6
-    /// Release 0.4.0: stored targets, sign-in, `drop-damaged`.
-    case v7 = 7
-    /// Release 0.5.0 (docs/reference/versions.md).
-    case v8 = 8
-    /// Release 0.6.0.
-    case v9 = 9
     /// Release 0.7.0.
     case v10 = 10
     /// Release 0.8.0.
     case v11 = 11
 
-    /// A node's status has what the newest compaction run has removed.
-    package var reportsRemovedAmount: Bool { self >= .v10 }
-    /// A node answers the `Knock` of one that has just started.
-    package var answersKnocks: Bool { self >= .v10 }
-    /// A refusal says so if the refusing node's cluster was restored from the other's.
-    package var hearsOfRestores: Bool { self >= .v10 }
-    /// A node's status has a `HostCondition`.
-    package var reportsHostCondition: Bool { self >= .v10 }
     /// A command may carry the stored setting from which it was made.
     package var checksCommandBasis: Bool { self >= .v11 }
     /// The response to a member's removal names the tokens of its host.
@@ -42,6 +19,13 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
     package static let spoken = allCases[0].rawValue...newest.rawValue
+
+    /// What to do about a server that is older than the previous release. Its own log shows this too.
+    package static let restartRemedy: String =
+        "stop all servers, install the newer release on each, and start them"
+
+    /// Whether a server whose highest protocol is `number` is too old to speak with this release.
+    package static func isRetired(_ number: UInt64) -> Bool { number < spoken.lowerBound }
 
     /// What a connection to somebody speaks who knows `versions`; nil: nothing in common.
     package init?(common versions: ClosedRange<UInt16>) {
@@ -82,14 +66,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     /// What everybody has to speak from then on. Whoever does knows the rules.
     package var spoken: PeerVersion {
         switch self {
-        case .v1: .v3
-        case .v2: .v4
-        case .v3: .v5
-        case .v4: .v6
-        case .v5: .v7
-        case .v6: .v8
-        case .v7: .v9
-        case .v8: .v10
+        case .v1, .v2, .v3, .v4, .v5, .v6, .v7, .v8: .v10
         case .v9: .v11
         }
     }

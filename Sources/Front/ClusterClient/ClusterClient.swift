@@ -26,6 +26,8 @@ package struct ClusterClient {
         package var status: NodeStatus?
         /// What it speaks; nil while nobody has heard it.
         package var versions: ClosedRange<UInt16>?
+        /// The protocol of the link to it; nil while that is closed.
+        var version: PeerVersion? { versions.flatMap { PeerVersion(common: $0) } }
         /// It refused what it was sent; its next status says when it takes more.
         var isRefusing = false
         var scans = ScanTurns()
@@ -248,7 +250,7 @@ package struct ClusterClient {
     package mutating func heard(_ status: NodeStatus, at now: Instant? = nil) {
         var status = status
         if status.serves { status.members = checkingDisks(of: status.members) }
-        erasedThrough = max(erasedThrough, status.erasureBound)
+        erasedThrough = max(erasedThrough, status.erasedThrough)
         update(status.node) {
             ($0.status, $0.heardAt) = (status, now)
             $0.isRefusing = false
@@ -401,8 +403,7 @@ package struct ClusterClient {
             commands[place].node = leader
             let isAgain = commands[place].mayBeDone && PlantedBug.retryWithNewRequest.isPlanted
             var request = isAgain ? renamed(commands[place].request) : commands[place].request
-            let versions = nodes.first { $0.id == leader }?.versions
-            if versions.flatMap({ PeerVersion(common: $0) })?.checksCommandBasis != true {
+            if nodes.first(where: { $0.id == leader })?.version?.checksCommandBasis != true {
                 request.basis = nil
             }
             send(.command, to: leader) { request.append(to: &$0) }

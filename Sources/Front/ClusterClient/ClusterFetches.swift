@@ -16,7 +16,6 @@ struct PendingFetch {
     var askedAt: Instant
     /// The parts of the file received so far.
     var gathered = GatheredFile()
-    var isInParts = false
     /// The request that this is a step of.
     var tree: TreeFetch?
 }
@@ -92,19 +91,11 @@ extension ClusterClient {
         }
     }
 
-    /// Asks for the next part where the node sends parts, else for all of it.
+    /// Asks for the next part of a file that comes in parts, else for all of the item.
     private mutating func ask(_ fetch: PendingFetch) {
-        let versions = nodes.first { $0.id == fetch.node }?.versions
-        let version = versions.flatMap { PeerVersion(common: $0) } ?? .v3
-        if case .tree = fetch.item, version < .v5 {
-            let answer = Fetched(id: fetch.id, outcome: .absent)
-            deliveries.append(.fetched(fetch.exchange, fetch.item, answer))
-            return
-        }
-        let part = version >= .v5 ? fetch.item.part(from: fetch.gathered.offset) : nil
+        let part = fetch.item.part(from: fetch.gathered.offset)
         var next = fetch
         next.id = takeID()
-        next.isInParts = part != nil
         fetches.append(next)
         send(.fetch, to: fetch.node) { Fetch(id: next.id, item: part ?? next.item).append(to: &$0) }
     }
@@ -118,7 +109,7 @@ extension ClusterClient {
         else { return }
         var fetch = fetches.remove(at: place)
         receiving(from: node, now: now)
-        if fetch.isInParts, answer.outcome == .found {
+        if fetch.item.part(from: 0) != nil, answer.outcome == .found {
             switch fetch.gathered.take(answer.bytes) {
             case .more where fetch.gathered.offset > 0:
                 fetch.deadline = now.advanced(byNanoseconds: deadlineNanoseconds)

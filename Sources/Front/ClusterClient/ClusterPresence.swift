@@ -10,8 +10,6 @@ extension ClusterClient {
         guard now >= nextPresence, let presence else { return }
         nextPresence = now.advanced(byNanoseconds: GatewayPresence.periodNanoseconds)
         for node in nodes where node.isOpen && node.status != nil {
-            let version: PeerVersion = node.versions.flatMap { PeerVersion(common: $0) } ?? .v3
-            guard version >= .v6 else { continue }
             send(.gatewayPresence, to: node.id) { presence.append(to: &$0) }
         }
     }

@@ -35,7 +35,6 @@ extension ClusterClient {
         let isScan =
             switch query.subject {
             case .event: false
-            case .page(let page): !page.waits
             case .slice(let slice): !slice.waits && slice.form != .moments
             }
         let isShort: Bool = isScan && hasNothingToScan(query.subject)
@@ -80,7 +79,7 @@ extension ClusterClient {
         _ payload: Range<Int>, _ bytes: Span<UInt8>, from node: NodeID
     ) throws(ByteDefect) {
         var rows = 0..<0
-        var head = try RowsHead(payload, bytes, rows: &rows)
+        let head = try RowsHead(payload, bytes, rows: &rows)
         guard var pending = queries[head.id] else { return }
         if head.outcome == .elsewhere {
             guard pending.node == node else { return }
@@ -101,20 +100,8 @@ extension ClusterClient {
                 queries.remove(head.id)
                 return deliveries.append(.rows(pending.exchange, head, rows: bytes.copy(rows)))
             }
-            // Decode with the responding node's protocol version. It may differ from that of
-            // `pending.node`, if the query was resent.
-            let query = pending.query
-            let sender = nodes.first { $0.id == node }
-            let isPage = sender.map { node in
-                if case .slice = query.spoken(to: node)?.subject { false } else { true }
-            }
-            if let sender { head.endIfStalled(query, on: sender) }
-            var slice =
-                try isPage ?? false
-                ? Slice(head, page: bytes.copy(rows)) : Slice(head: head, rows, bytes)
-            if head.outcome == .damaged, head.next < .greatest, let versions = sender?.versions {
-                slice.isGap = PeerVersion(common: versions).map { $0 >= .v8 } ?? false
-            }
+            var slice = try Slice(head: head, rows, bytes)
+            slice.isGap = head.outcome == .damaged && head.next < .greatest
             queries.remove(head.id)
             deliver(.slice(pending.exchange, slice), of: pending)
         }
@@ -141,7 +128,7 @@ extension ClusterClient {
 
     /// Handles the loss of `node`: fails each of its reads that was also running during an earlier
     /// node loss, because the read may be crashing nodes. A node cannot report the cause itself if
-    /// it was killed for lack of memory, or runs an older release.
+    /// it was killed for lack of memory.
     mutating func failQueries(lostWith node: NodeID) {
         for id in queries.ids(at: node) {
             guard var pending = queries[id] else { continue }
@@ -251,7 +238,8 @@ extension ClusterClient {
             let node = nodes.firstIndex(where: { $0.id == id }),
             !pending.isScan || nodes[node].scans.isFree, !pending.isShort || takesShortRead(id)
         else { return false }
-        guard let query = pending.query.spoken(to: nodes[node]) else {
+        let query = pending.query
+        guard nodes[node].understands(query) else {
             queries.remove(pending.query.id)
             deliver(.unspoken(pending.exchange), of: pending)
             return true

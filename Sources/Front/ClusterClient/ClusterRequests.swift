@@ -73,7 +73,7 @@ extension ClusterClient {
 
     /// A leader of an older release would close the connection over a command that it does not know.
     private mutating func refuseUnknown(to leader: NodeID) {
-        let version = nodes.first { $0.id == leader }?.versions.flatMap { PeerVersion(common: $0) }
+        let version = nodes.first { $0.id == leader }?.version
         let isUnknown = { (request: PendingRequest) in
             request.node == nil && request.command.action.spoken > version ?? .newest
         }

@@ -12,16 +12,6 @@ extension NodeStatus {
     /// A follower whose state is older than this gets no reads while another node can take them.
     static let currentMilliseconds: UInt32 = 2_000
 
-    /// A log index at or after the newest erasure that the node has applied. Older releases do not
-    /// report that erasure's index, so the bound is derived from their compaction status.
-    var erasureBound: LogIndex {
-        let compaction: CompactionStatus = storage.compaction
-        return erasedThrough ?? (compaction.pendingErasures > 0 ? applied : compaction.doneThrough)
-    }
-
-    /// The age of the node's state. Older releases report only when they last heard a leader.
-    fileprivate var ageMilliseconds: UInt32 { staleMilliseconds ?? heardMilliseconds }
-
     /// The last time at which the node had every acknowledged change to tokens, users and other
     /// access data; nil if unknown. `time` is when this status was made. Contact with a leader does
     /// not suffice, because the node may still be catching up.
@@ -30,6 +20,14 @@ extension NodeStatus {
         guard let milliseconds = known ?? (serves ? heardMilliseconds : nil) else { return nil }
         let age: UInt64 = UInt64(milliseconds) * 1_000_000
         return age < time.nanoseconds ? Instant(nanoseconds: time.nanoseconds - age) : nil
+    }
+}
+
+extension ClusterClient.Node {
+    /// Whether the link's protocol can express the query.
+    func understands(_ query: Query) -> Bool {
+        guard case .slice(let slice) = query.subject else { return true }
+        return slice.filter.spoken <= version ?? .newest
     }
 }
 
@@ -70,8 +68,8 @@ extension ClusterClient {
         nodes.first { node in
             guard node.id != leader, canRead(node), let status = node.status else { return false }
             return status.nextSequence >= sequence
-                && status.ageMilliseconds <= NodeStatus.currentMilliseconds
-                && query.spoken(to: node) != nil
+                && status.staleMilliseconds <= NodeStatus.currentMilliseconds
+                && node.understands(query)
         }?.id
     }
 

@@ -7,8 +7,7 @@ import Transparency
 // - a response has no older checkpoint than any that a gateway had returned when the request began
 // - "absent" is never the response for something that such a checkpoint covers, unless it has expired
 //
-// Both rest on the size of the newest checkpoint, which the leader confirms with a majority. Leaders
-// before `PeerVersion.v6` cannot: then the largest size that a node reports stands in for it.
+// Both rest on the size of the newest checkpoint, which the leader confirms with a majority.
 
 /// A request about the signed tree, from its start until a node has given a current response.
 struct TreeFetch {
@@ -47,14 +46,8 @@ struct TreeFetch {
             return .ask(node, item)
         }
         guard let leading = nodes.first(where: { $0.id == leader }) else { return .wait }
-        let version: PeerVersion = leading.versions.flatMap { PeerVersion(common: $0) } ?? .v3
-        if case .anchor = item {
-            return version >= .v6
-                ? .ask(leading.id, item) : .finish(Fetched(id: 0, outcome: .absent))
-        }
-        if size == nil, version >= .v6 { return .ask(leading.id, .checkpointSize) }
-        let size: UInt64 = self.size ?? reported
-        self.size = size
+        if case .anchor = item { return .ask(leading.id, item) }
+        guard let size else { return .ask(leading.id, .checkpointSize) }
         if isTile, !isCovered(by: size) { return .finish(Fetched(id: 0, outcome: .absent)) }
         guard isSigned else { return .ask(leading.id, item) }
         return askSigner(nodes, leader: leader, having: size, signed: size)

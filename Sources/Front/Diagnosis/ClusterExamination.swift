@@ -164,7 +164,12 @@ package struct ClusterExamination {
         let count = "\(answeringVoters) of \(Counted.text(voters.count, "node"))"
         guard answeringVoters >= majority else {
             let missing = majority - answeringVoters
-            let down = voters.first { !$0.isReachable && !isKeptOut($0) }
+            let upgrade = LinkText.restartAdvice(for: voters.filter(\.hasRetiredProtocol).map(\.id))
+            let down = voters.first { upgrade == nil && !$0.isReachable && !isKeptOut($0) }
+            let remedy =
+                upgrade.map(LinkText.sentence)
+                ?? "Start \(missing) more. If the nodes are running, this gateway is cut off from "
+                + "them, and other gateways may still accept events." + majorityRecovery
             findings.append(
                 Finding(
                     .noMajority,
@@ -173,9 +178,7 @@ package struct ClusterExamination {
                         + ", and \(majority) are needed.",
                     meaning:
                         "Acknowledged events are safe on the nodes' disks. Clients must post "
-                        + "refused events again. Start \(missing) more. If the nodes are "
-                        + "running, this gateway is cut off from them, and other gateways may "
-                        + "still accept events." + majorityRecovery,
+                        + "refused events again. " + remedy,
                     host: down.map(host),
                     step: down == nil ? .init(command: "") : installation.systemctl("start", .node))
             )
@@ -206,6 +209,7 @@ package struct ClusterExamination {
     }
 
     private mutating func lookAtSilence(of node: NodeView) {
+        if node.hasRetiredProtocol { return findings.append(retired(node, kind: .nodeSilent)) }
         if let finding = unreached(node) { return findings.append(finding) }
         let working = view.voters.count { $0.answersLeader ?? $0.isReachable }
         let spare = working - majority

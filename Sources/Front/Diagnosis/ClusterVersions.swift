@@ -1,9 +1,14 @@
 import Bytes
+import Records
 
 // Releases side by side, and settings that events speak against.
 
 extension ClusterExamination {
     mutating func lookAtReleases() {
+        for node in nodes where node.isReachable && node.hasRetiredProtocol {
+            findings.append(retired(node, kind: .releaseOlder))
+        }
+        guard !nodes.contains(where: \.hasRetiredProtocol) else { return }
         let known = nodes.filter { $0.isReachable && $0.protocolVersion != nil }
         let newest = known.compactMap(\.protocolVersion).max() ?? 0
         let older = known.filter { $0.protocolVersion != newest }
@@ -31,6 +36,16 @@ extension ClusterExamination {
                 meaning: "Until it is finished, you can roll back to the older release, and "
                     + "new features are unavailable. Make a backup first: finishing cannot be undone.",
                 command: daybook(obstacles.isEmpty ? "upgrade finish" : "upgrade status")))
+    }
+
+    /// The finding for a node whose release is too old to speak with this one.
+    func retired(_ node: NodeView, kind: FindingKind) -> Finding {
+        Finding(
+            kind, node: id(node),
+            problem: "\(title(node)) runs a release that is too old for a rolling upgrade.",
+            meaning: "It cannot work with servers of this release, and its files are unharmed. "
+                + "To upgrade, \(PeerVersion.restartRemedy).",
+            host: host(node), command: "")
     }
 
     mutating func lookAtSettings() {

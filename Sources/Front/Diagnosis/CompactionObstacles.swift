@@ -4,9 +4,6 @@ package import Records
 package struct CompactionObstacles {
     /// A node takes no part in a run by age if its clock is further from the log's time.
     private static let clockToleranceMilliseconds: UInt64 = 300_000
-    /// Older leaders leave the open segment out of a dry run.
-    private static let wholePreviewProtocol: UInt64 = 6
-
     private static let priceOfExpiry: String =
         "if you import or send a deleted event again, it is recorded as new"
     private static let priceOfDropping: String =
@@ -28,11 +25,6 @@ package struct CompactionObstacles {
             $0.logAheadMilliseconds ?? 0 > Self.clockToleranceMilliseconds
         }
         return behind > 0 && reachable.count - behind <= voters.count / 2
-    }
-
-    private var hasOlderLeader: Bool {
-        guard let leader = status.node(status.leader) else { return false }
-        return leader.protocolVersion ?? 0 < Self.wholePreviewProtocol
     }
 
     /// A warning that damage blocks compactions and erasures; nil if a reachable node can repair
@@ -90,11 +82,6 @@ package struct CompactionObstacles {
             warnings.append(
                 "a compaction would fail now and remove nothing: \(Self.logAheadText); "
                     + "this dry run counts ages from the log's time")
-        }
-        if hasOlderLeader {
-            warnings.append(
-                "the leader runs an older release, whose dry run leaves out the open segment: "
-                    + "a compaction may remove more than this")
         }
         return warnings
     }

@@ -1,4 +1,5 @@
 import Bytes
+import Records
 import Times
 
 /// A `ClusterView` in words, for `status` and `doctor`. Phrases begin in lower case and have no
@@ -14,6 +15,22 @@ package enum LinkText {
 
     package static func sentence(_ phrase: String) -> String {
         phrase.prefix(1).uppercased() + phrase.dropFirst() + "."
+    }
+
+    /// Says that these servers are too old to speak with this release, and what to do.
+    package static func restartAdvice(for nodes: [UInt64], andGateway: Bool = false) -> String? {
+        let names = (nodes.isEmpty ? [] : [Self.nodes(nodes)]) + (andGateway ? ["the gateway"] : [])
+        guard !names.isEmpty else { return nil }
+        let verb = nodes.count + (andGateway ? 1 : 0) == 1 ? "runs" : "run"
+        return "\(names.joined(separator: " and ")) \(verb) a release that is too old for a "
+            + "rolling upgrade: \(PeerVersion.restartRemedy)"
+    }
+
+    /// The same for all servers of a view; nil if each can speak with this release.
+    package static func restartAdvice(_ view: ClusterView) -> String? {
+        restartAdvice(
+            for: view.nodes.filter(\.hasRetiredProtocol).map(\.id),
+            andGateway: view.upgrade.map { $0.newestRules < LogRules.minimum.rawValue } ?? false)
     }
 
     /// Why the gateway takes no events, where it has no serving leader.

@@ -201,9 +201,11 @@ extension GatewayServer {
     }
 
     private func deliver(read result: ClusterResult, _ connection: ClientConnection, now: Instant) {
+        if case .read(let read) = connection.exchange {
+            return respond(to: read, with: result, on: connection, now: now)
+        }
         let input: ReadInput
         switch result {
-        case .rows(_, let head, let rows): input = .page(head, rows)
         case .slice(_, let slice):
             input = connection.http.pendingOutput == 0 ? .sliceWhileDrained(slice) : .slice(slice)
             if connection.read?.isStream == false { metrics.indexPages += 1 }
@@ -211,17 +213,22 @@ extension GatewayServer {
         case .unspoken: input = .sliceUnsupported
         default: input = .sliceFailed
         }
-        guard case .read(let read) = connection.exchange else {
-            return deliver(input, toReaderOf: connection, now: now)
-        }
-        switch input {
-        case .page(let head, let rows):
+        deliver(input, toReaderOf: connection, now: now)
+    }
+
+    /// Responds to the read of one event.
+    private func respond(
+        to read: ReadPlan, with result: ClusterResult, on connection: ClientConnection, now: Instant
+    ) {
+        switch result {
+        case .rows(_, let head, let rows):
             guard reauthorize(connection, now: now) else { return }
             respond(
                 ReadResponse.response(
                     head, rows: rows, read, requestID: connection.requestID, now: now, core.state),
                 on: connection, now: now)
-        case .sliceRefused(let refusal): refuse(refusal, on: read.surface, connection, now: now)
+        case .readCrashed(_, let node):
+            refuse(Refusal(readCrashed: node), on: read.surface, connection, now: now)
         default: refuse(Refusal(.notReady), on: read.surface, connection, now: now)
         }
     }

@@ -182,7 +182,8 @@ extension GatewayServer {
                 + (standing == nil ? "" : " `daybook doctor` says more, as root on this host.")
         let refusal = Refusal(
             .notReady,
-            raiseAdvice ?? "No node that takes events has been heard yet. " + advice)
+            links.restartAdvice.map(LinkText.sentence) ?? raiseAdvice
+                ?? "No node that takes events has been heard yet. " + advice)
         refuse(
             core.state.areDisksFull ? Refusal(.notReady) : refusal, on: surface, connection,
             now: now)

@@ -54,6 +54,12 @@ final class NodeLinks {
     /// Whether the cluster's only node runs in this process.
     var isOneProcess: Bool { links.count == 1 && links[0].isInProcess }
 
+    /// The remedy if nodes refuse this gateway because their release is too old for it.
+    var restartAdvice: String? {
+        LinkText.restartAdvice(
+            for: links.filter { $0.retiredProtocol != nil }.map { UInt64($0.peer.value) })
+    }
+
     /// When the next link is to be opened.
     var deadline: Instant? {
         links.lazy.compactMap { if case .waiting(let until) = $0.state { until } else { nil } }
@@ -106,7 +112,9 @@ final class NodeLinks {
 
     /// Logs once a minute what to do when no node has answered since the start.
     private func reportNoNode(now: Instant) {
-        guard loop.place == 0, !isOneProcess, let due = noNodeWarningAt, due <= now else { return }
+        guard loop.place == 0, !isOneProcess, let due = noNodeWarningAt, due <= now,
+            restartAdvice == nil
+        else { return }
         noNodeWarningAt = now.advanced(byNanoseconds: 60_000_000_000)
         loop.log.write(
             .warning, "no node has answered since the start",
@@ -178,7 +186,7 @@ final class NodeLinks {
         case .refusal:
             let refusal = HandshakeRefusal(payload, bytes.span)
             if refusal.code == .restored { restoredNodes.insert(link.peer) }
-            note(refusal.reason, link)
+            note(refusal.explanation, link)
             return false
         case .status:
             var status = withNewestMembers(try NodeStatus(payload, bytes.span))

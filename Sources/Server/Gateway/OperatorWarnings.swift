@@ -37,7 +37,7 @@ final class OperatorWarnings: BackgroundWork {
     private var loggedZones: Set<String> = []
     /// The notification of the newest doubt about a setting.
     private var loggedDoubt: UInt64 = 0
-    /// The oldest pending erasure (zero from an older leader), and since when it is that. Nodes do not say.
+    /// The oldest pending erasure, and since when it is that. Nodes do not say.
     private(set) var erasure: (index: LogIndex, since: Timestamp)?
 
     func sweep(_ loop: GatewayServer, now: Instant) {

@@ -93,8 +93,9 @@ extension GatewayServer {
         let id = NodeID(UInt32(clamping: node.id))
         node.isInvited = core.state.directory?.invitations.row(id) != nil
         node.wasRestored = links.restoredNodes.contains(id)
-        guard showsAddresses, let failure = links.links.first(where: { $0.peer == id })?.failure
-        else { return }
+        let link = links.links.first { $0.peer == id }
+        if let number = link?.retiredProtocol { node.protocolVersion = number }
+        guard showsAddresses, let failure = link?.failure else { return }
         (node.linkError, node.isLinkRefused) = (failure.reason, failure.isRefusal)
     }
 
@@ -134,6 +135,7 @@ extension GatewayServer {
             reasons.append(
                 unreached.map { "node \($0) leads, and this gateway does not reach it" }
                     ?? "no node leads and takes events")
+            if let advice = links.restartAdvice { reasons.append(advice) }
         }
         if standing?.isFounding == true { reasons.append(ClusterView.foundingPhrase) }
         // Only as the one reason: load balancers take it to mean that reads go on.

@@ -305,7 +305,7 @@ final class NodeConnections {
         let isParent = speaker.recognizesParent(hello, from: "\(address)", now: now)
         refuse(
             connection,
-            isParent && hello.common?.hearsOfRestores == true
+            isParent && hello.common != nil
                 ? HandshakeRefusal(
                     .restored, "an old cluster meets the one that was restored from it")
                 : HandshakeRefusal(.other, speaker.handshake.objection(to: hello) ?? ""))
@@ -362,8 +362,9 @@ final class NodeConnections {
     }
 
     private func note(_ refusal: HandshakeRefusal, of link: OutboundLink) {
-        guard link.remember(refusal: refusal.reason), !refusal.answersKnock else { return }
-        log.write(.warning, "peer refuses", [("peer", "\(link.peer)"), ("why", refusal.reason)])
+        let reason = refusal.explanation
+        guard link.remember(refusal: reason), !refusal.answersKnock else { return }
+        log.write(.warning, "peer refuses", [("peer", "\(link.peer)"), ("why", reason)])
     }
 
     private func name(of connection: FrameConnection) -> String {
@@ -430,9 +431,7 @@ final class NodeConnections {
 
     /// Tells every gateway at once that this node is crashing in a read.
     func reportCrash(in read: ReadFingerprint) {
-        for client in accepted.values {
-            guard let hello = client.hello, hello.role == .gateway, hello.common ?? .v3 >= .v6
-            else { continue }
+        for client in accepted.values where client.hello?.role == .gateway {
             client.connection.queue { output in
                 Frame.append(.readCrashed, to: &output) { read.append(to: &$0) }
             }

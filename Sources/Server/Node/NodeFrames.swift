@@ -10,7 +10,7 @@ import Synchronization
 
 extension NodeServer: NodeSpeaker {
     func hello(to peer: NodeID) -> Handshake {
-        guard silence.stage != .over else { return handshake.claiming(replica.claim) }
+        guard !silence.isOver else { return handshake.claiming(replica.claim) }
         return Knock(from: identity.nodeID, to: peer)
             .hello(in: identity.clusterID, versions: handshake.versions)
     }
@@ -33,8 +33,8 @@ extension NodeServer: NodeSpeaker {
         if let refusal = restoreObjection(to: hello) ?? replica.objection(to: hello) {
             return refusal
         }
-        if hello.role == .gateway {
-            replica.clientConnected(client, speaking: hello.common ?? .v3, &turn)
+        if hello.role == .gateway, let version = hello.common {
+            replica.clientConnected(client, speaking: version, &turn)
         }
         return nil
     }
@@ -49,7 +49,7 @@ extension NodeServer: NodeSpeaker {
     }
 
     func refused(by peer: NodeID, _ refusal: HandshakeRefusal) {
-        if silence.stage == .knocking { silence.note(refusal, now: turn.now) }
+        if !silence.isOver { silence.note(refusal, now: turn.now) }
         replica.refused(by: peer, refusal, &turn)
     }
 
@@ -94,9 +94,9 @@ extension NodeServer: NodeSpeaker {
     /// Updates connections after the cluster's state changes: connects to the current members, and
     /// drops peers that are no longer allowed.
     func followMembers(now: Instant) {
-        if silence.stage != .over { advanceSilence(now: now) }
-        let stage = silence.stage
-        let basis = read { LinkBasis(of: $0, stage: stage) }
+        if !silence.isOver { advanceSilence(now: now) }
+        let isSilent = !silence.isOver
+        let basis = read { LinkBasis(of: $0, isSilent: isSilent) }
         guard basis != linked else { return }
         linked = basis
         let handshake = handshake
@@ -108,11 +108,10 @@ extension NodeServer: NodeSpeaker {
         }
         let newest = replica.newestMembers
         inProcessPort?.facts.withLock {
-            $0 = .init(newest: newest, silentSince: stage == .over ? nil : silence.since)
+            $0 = .init(newest: newest, silentSince: isSilent ? silence.since : nil)
         }
-        let isSilent = isNew || stage == .waiting
         connections.link(
-            to: isSilent ? [] : replica.members.filter { $0.id != handshake.node }.map(reached))
+            to: isNew ? [] : replica.members.filter { $0.id != handshake.node }.map(reached))
         connections.drop(for: self, now: now) { hello in
             handshake.objection(to: hello).map { HandshakeRefusal(.other, $0) }
                 ?? replica.memberObjection(to: hello)
@@ -128,12 +127,12 @@ extension NodeServer: NodeSpeaker {
     }
 
     private func advanceSilence(now: Instant) {
-        let (members, rules) = read { ($0.newestMembers.members, $0.rules) }
+        let members = read { $0.newestMembers.members }
         silence.advance(
             isReached: connections.wasReached || members.allSatisfy { $0.id == identity.nodeID },
-            isCopy: inProcessPort?.isCopy.load(ordering: .relaxed) == true, rules: rules, now: now)
+            isCopy: inProcessPort?.isCopy.load(ordering: .relaxed) == true)
         // The links have only knocked so far.
-        if silence.stage == .over { connections.forgetLinks() }
+        if silence.isOver { connections.forgetLinks() }
         if silence.takeWarning(now: now) {
             log.write(.warning, "the node waits for a member to reach it at its address", [])
         }
@@ -158,10 +157,10 @@ struct LinkBasis: Equatable {
     private let membersVersion: UInt64
     private let serves: Bool
     private let rules: LogRules
-    private let stage: StartSilence.Stage
+    private let isSilent: Bool
 
-    init(of replica: borrowing Replica, stage: StartSilence.Stage) {
-        self.stage = stage
+    init(of replica: borrowing Replica, isSilent: Bool) {
+        self.isSilent = isSilent
         membersVersion = replica.membersVersion
         serves = replica.serves
         rules = replica.rules

@@ -76,7 +76,7 @@ extension NodeServer {
                 .warning, "no majority made the same files; the compaction is given up",
                 [("entry", "\(index)")])
         case .yields, .leadsWithDisputedClock: warn(event)
-        case .diskLow, .logAhead, .tooLong, .treeDiffers: warn(event)
+        case .diskLow, .logAhead, .treeDiffers: warn(event)
         case .compactionsUndone, .logKeyDiffers, .miswritten, .ownersIntroduced: warn(event)
         case .integrity(let notice): notice.write(to: log)
         case .sealed(let index): log.write(.info, "sealed a segment", [("entry", "\(index)")])
@@ -143,10 +143,6 @@ extension NodeServer {
             log.write(
                 .warning, "the log's time is ahead of this node's clock",
                 [("seconds", "\(microseconds / 1_000_000)")])
-        case .tooLong(let what, let byteCount):
-            log.write(
-                .warning, "too long for who asked: upgrade it",
-                [("what", what), ("bytes", "\(byteCount)")])
         case .treeDiffers(let peer, let size):
             log.write(
                 .error, "the trees over all events differ",

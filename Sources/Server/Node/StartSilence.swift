@@ -10,20 +10,13 @@ import Records
 /// Members connect to the address in the log, so a copy of the disk on another machine is never
 /// reached, and never speaks for the original. Until then a node only knocks, which reaches the others.
 struct StartSilence {
-    enum Stage { case waiting, knocking, over }
-
-    /// Longer than the pause between two attempts of a running peer. So a node of an older release, which
-    /// logs a knock as a refused connection, gets none in a rolling restart.
-    private static let waitingNanoseconds: UInt64 = 1_500_000_000
     /// The time in which every running peer answers a knock.
     private static let roundNanoseconds: UInt64 = 2_500_000_000
-    /// The time that a node of an older release has to connect, since it does not say whether it will.
-    private static let olderPeerNanoseconds: UInt64 = 10_000_000_000
     /// A longer silence is logged.
     private static let usualNanoseconds: UInt64 = 5_000_000_000
 
     let since: Instant
-    private(set) var stage: Stage = .waiting
+    private(set) var isOver: Bool = false
     private var promisedAt: Instant
     /// Whether peers run, and none of them is going to connect.
     private var isUnexpected: Bool = false
@@ -38,25 +31,17 @@ struct StartSilence {
             (promisedAt, isUnexpected) = (now, false)
         } else if refusal.code == .noAddress, waited > Self.roundNanoseconds {
             isUnexpected = true
-        } else if refusal.reason == HandshakeRefusal.withoutID, waited > Self.olderPeerNanoseconds {
-            isUnexpected = true
         }
     }
 
     /// `isReached` also holds for a node without peers. `isCopy`: a peer is known to hear the original.
-    mutating func advance(isReached: Bool, isCopy: Bool, rules: LogRules, now: Instant) {
-        if isReached || isUnexpected && !isCopy {
-            stage = .over
-        } else if stage == .waiting,
-            rules.spoken.answersKnocks || now.nanoseconds(since: since) > Self.waitingNanoseconds
-        {
-            (stage, promisedAt) = (.knocking, now)
-        }
+    mutating func advance(isReached: Bool, isCopy: Bool) {
+        if isReached || isUnexpected && !isCopy { isOver = true }
     }
 
     /// True once, when the silence has lasted unusually long.
     mutating func takeWarning(now: Instant) -> Bool {
-        stage != .over && now.nanoseconds(since: since) > Self.usualNanoseconds
+        !isOver && now.nanoseconds(since: since) > Self.usualNanoseconds
             && !exchange(&isLogged, with: true)
     }
 }

@@ -68,6 +68,9 @@ struct StopAssessment {
     private static func obstacle(
         to target: UInt64, in view: ClusterView, _ history: History?
     ) -> (Verdict, Reason)? {
+        if let advice = LinkText.restartAdvice(view) {
+            return (.no, Reason(name: "release-too-old", text: LinkText.sentence(advice)))
+        }
         guard view.serves, view.node(view.leader) != nil, view.voters.count <= Limits.members else {
             let text = LinkText.sentence(LinkText.noService(view))
             return (.unknown, Reason(name: "not-serving", text: text))

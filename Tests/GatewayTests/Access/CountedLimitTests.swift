@@ -21,18 +21,4 @@ struct CountedLimitTests {
         let detail: String = "there are as many as there may be: the limit is 100 applications; "
         #expect(response.text.contains(detail), "\(response.text)")
     }
-
-    @Test func `a token that is refused below the limit was refused by an older leader`() {
-        var directory = Directory()
-        for number in 0..<UInt64(DirectoryLimits.activeTokens) {
-            directory.insert(
-                TokenRow(
-                    id: TokenID(number), kind: .application, application: "planox2", name: "",
-                    permissions: [], secretDigest: [], createdAt: TestGateway.start,
-                    revokedAt: TestGateway.start))
-        }
-        let change: DirectoryCommand.Change = .createToken(TestGateway.creator.row)
-        let limit: CountedLimit? = CountedLimit.reached(by: change, in: directory)
-        #expect(limit?.explanation == CountedLimit.allTokens.explanation)
-    }
 }

@@ -119,7 +119,7 @@ extension QueryExpression {
         filter.require(try .parse(" "))
         #expect(filter == EventFilter())
         filter.require(try .parse("-recorded:>-1h (started:>-1h OR a)"))
-        #expect(filter.recordedSince == nil && filter.since == nil && filter.spoken == .v6)
+        #expect(filter.recordedSince == nil && filter.since == nil && filter.query != nil)
         filter.require(try .parse("b (recorded:>=-0s c)"))
         #expect(filter.recordedSince == QueryExpression.testNow && filter.recordedUntil == nil)
     }

@@ -8,8 +8,6 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 import pytest
-from support import releases
-from support.harness import BINARY, until
 from support.wire import event
 
 COUNTS = "/api/v1/audit_events_fmp/counts"
@@ -29,7 +27,6 @@ CHANGES = (
     ("Asia/Kathmandu", "1985-12-31T18:30:00Z"),  # From +05:30 to +05:45.
     ("Africa/Monrovia", "1972-01-07T00:44:30Z"),  # From -00:44:30.
 )
-NEW_MEMBERS = {"failed", "median_seconds", "p95_seconds", "first_start_time", "last_start_time"}
 
 
 class Run(NamedTuple):
@@ -224,71 +221,3 @@ def test_a_count_beyond_the_query_memory_is_refused_and_frees_it(server):
     assert response.status == 400
     assert b"--query-memory-mib" in response.body
     assert count(server, by="application")["count"] == len(names)
-
-
-def without_new_members(value):
-    if isinstance(value, list):
-        return [without_new_members(element) for element in value]
-    if not isinstance(value, dict):
-        return value
-    if "time" in value:
-        return {"time": value["time"], "count": value["count"]}
-    return {name: without_new_members(member) for name, member in value.items() if name not in NEW_MEMBERS}
-
-
-def count_at(cluster, gateway, **more):
-    query = {"by": ["script_name", "file_name"], "every": "day", "time_zone": "Asia/Tokyo"}
-    return cluster.ask("POST", COUNTS, query | more, to=gateway)
-
-
-@pytest.mark.long_only
-class TestBesideAnOlderRelease:
-    """Release 0.2.0 has none of NEW_MEMBERS. One store under a node of each release, read through both."""
-
-    OLD, NEW = "a", "b"
-
-    @pytest.fixture(scope="class")
-    @classmethod
-    def cluster(cls, start_cluster):
-        cluster = start_cluster(
-            nodes=1,
-            binary=releases.program(releases.BY_VERSION["0.2.0"]),
-            binaries={cls.NEW: BINARY},
-            gateway_flags=("--loops", "1", "--request-deadline-ms", "60000"),
-            election_ms=None,
-            token_flags=(),
-        )
-        cluster.restart(cls.NEW)
-        return cluster
-
-    @pytest.fixture(scope="class")
-    @classmethod
-    def before(cls, cluster):
-        """The counts of the older release."""
-        events = [as_event(number, run) for number, run in enumerate(draw_runs()) if run.start.year > 2000]
-        cluster.append(events)
-        data = count_at(cluster, cls.OLD).json["data"]
-        assert data["count"] == len(events)
-        return data
-
-    def test_beside_an_older_node_a_gateway_counts_as_before_and_refuses_what_is_new(self, cluster, before):
-        response = count_at(cluster, self.NEW)
-        assert without_new_members(response.json["data"]) == before
-        assert [name for name in NEW_MEMBERS if name.encode() in response.body] == []
-        for name, value in (("every", "week"), ("empty_buckets", True), ("sort.by", "p95")):
-            response = count_at(cluster, self.NEW, **{name: value})
-            assert response.status == 503, name
-            assert f"does not know {name}".encode() in response.body
-        response = cluster.ask("GET", "/v1/scripts", to=self.NEW)
-        assert response.status == 503
-        assert b"scripts: upgrade it" in response.body
-
-    def test_a_node_still_answers_an_older_gateway(self, cluster, before):
-        cluster.stop(1)
-        cluster.binaries[1] = BINARY
-        cluster.start(1)
-        until(lambda: all(count_at(cluster, name).status == 200 for name in "ab"), 120, "counts work")
-        assert count_at(cluster, self.OLD).json["data"] == before
-        data = count_at(cluster, self.NEW).json["data"]
-        assert without_new_members(data) == before
-        assert set(data) >= NEW_MEMBERS

@@ -20,8 +20,7 @@ package struct Aggregate: Sendable {
 
     /// The group of the runs that the total would lack otherwise.
     private static let ungrouped: Int = 0
-    /// Precedes the number of runs in an encoding without histograms. Older nodes send histograms
-    /// unasked, so the grouping does not tell.
+    /// Precedes the number of runs in an encoding without histograms.
     private static let unbinnedMark: UInt32 = .max
 
     package let grouping: Grouping
@@ -33,9 +32,6 @@ package struct Aggregate: Sendable {
     package private(set) var buckets: [TimeBuckets.Key: Int] = [:]
     /// From the first of them to the last.
     package private(set) var bucketKeys: ClosedRange<TimeBuckets.Key>?
-    /// It was merged from `EventSums`, which lack failures, starts and histograms, and have only
-    /// counts for buckets. `ungrouped` is the total then.
-    package private(set) var isBasic: Bool = false
     private var cells: [Cell: UInt32] = [:]
     /// Runs come almost in the order of time, so most are in the bucket of the previous one.
     private var lastBucket: (microseconds: Range<Int64>, group: Int) = (0..<0, 0)
@@ -142,7 +138,6 @@ package struct Aggregate: Sendable {
 
     /// A table whose group 0 has all runs. It costs a pass over the values or buckets.
     package func total() -> SumTable {
-        guard !isBasic else { return table }
         let parts: [Int] =
             values.first.map { first in (0..<first.count).map(first.group(at:)) }
             ?? Array(buckets.values)
@@ -156,7 +151,7 @@ package struct Aggregate: Sendable {
             var cursor = ByteCursor(0..<bytes.count)
             do throws(ByteDefect) {
                 try total.merge(
-                    into: all, isBinned: grouping.hasPercentiles, budget: &budget, &cursor,
+                    into: all, budget: &budget, &cursor,
                     bytes.span)
             } catch {
                 preconditionFailure("group \(group) of \(runCount) runs: \(error)")
@@ -203,15 +198,16 @@ package struct Aggregate: Sendable {
     /// Adds an encoded aggregate of the same grouping. After a defect the figures are meaningless. It
     /// is one if both together have 2³² runs or more.
     package mutating func merge(_ bytes: Span<UInt8>) throws(ByteDefect) {
-        precondition(!isBasic, "an aggregate on top of \(runCount) runs of older sums")
         var cursor = ByteCursor(0..<bytes.count)
-        let first = try cursor.integer(bytes, as: UInt32.self)
-        let isBinned = grouping.hasPercentiles || first != Self.unbinnedMark
-        let added = isBinned ? first : try cursor.integer(bytes, as: UInt32.self)
+        if !grouping.hasPercentiles, try cursor.integer(bytes, as: UInt32.self) != Self.unbinnedMark
+        {
+            throw ByteDefect(offset: 0)
+        }
+        let added = try cursor.integer(bytes, as: UInt32.self)
         guard added <= .max - runCount else { throw ByteDefect(offset: 0) }
         runCount += added
         var grouped: UInt32 = added
-        try table.merge(into: Self.ungrouped, isBinned: isBinned, budget: &grouped, &cursor, bytes)
+        try table.merge(into: Self.ungrouped, budget: &grouped, &cursor, bytes)
         var valueGroups: [(attribute: Int, group: Int?)] = []
         for attribute in values.indices {
             var budget: UInt32 = grouped
@@ -221,7 +217,7 @@ package struct Aggregate: Sendable {
                     of: bytes.extracting(range), in: &table, isLimited: true)
                 let fallback: Int? = attribute == 0 ? Self.ungrouped : nil
                 try table.merge(
-                    into: group ?? fallback, isBinned: isBinned, budget: &budget, &cursor, bytes)
+                    into: group ?? fallback, budget: &budget, &cursor, bytes)
                 valueGroups.append((attribute, group))
             }
         }
@@ -233,7 +229,7 @@ package struct Aggregate: Sendable {
                 throw ByteDefect(offset: cursor.offset - 8)
             }
             let group: Int = group(ofBucket: key)
-            try table.merge(into: group, isBinned: isBinned, budget: &budget, &cursor, bytes)
+            try table.merge(into: group, budget: &budget, &cursor, bytes)
             bucketGroups.append(group)
         }
         var budgets: [UInt32] = values.map { _ in grouped }
@@ -246,53 +242,8 @@ package struct Aggregate: Sendable {
             let (attribute, owner): (Int, Int?) = valueGroups[value]
             let group: Int? = owner.map { cell(of: $0, in: bucketGroups[bucket]) }
             try table.merge(
-                into: group, isBinned: isBinned, budget: &budgets[attribute], &cursor, bytes)
+                into: group, budget: &budgets[attribute], &cursor, bytes)
         }
         try cursor.finish()
-    }
-
-    // MARK: Nodes of protocol 5
-
-    /// Adds the form `sums`. False if that is malformed, or there are too many runs.
-    package mutating func merge(_ sums: EventSums) -> Bool {
-        precondition(isBasic || runCount == 0, "older sums on top of \(runCount) runs")
-        isBasic = true
-        guard let total = RunSum(sums.total), total.count <= .max - runCount else { return false }
-        runCount += total.count
-        table.add(total, to: Self.ungrouped)
-        for (index, attribute) in grouping.attributes.enumerated() {
-            guard let column = EventSums.attributes.firstIndex(of: attribute) else { return false }
-            if sums.values[column].others.count > 0 { values[index].hasOverflowed = true }
-            var budget: UInt32 = total.count
-            for (text, older) in sums.values[column].all {
-                guard let sum = RunSum(older), sum.count <= budget else { return false }
-                budget -= sum.count
-                let value: [UInt8] = Array(text.utf8)
-                if let group = values[index].group(of: value.span, in: &table, isLimited: true) {
-                    table.add(sum, to: group)
-                }
-            }
-        }
-        guard let units = grouping.buckets else { return true }
-        for (quarter, count) in sums.quarters {
-            let (start, isBeyond): (Int64, Bool) = quarter.multipliedReportingOverflow(
-                by: EventSums.quarterMicroseconds)
-            let time = Timestamp(
-                microseconds: isBeyond ? quarter.signum() * .max : start)
-            let group: Int = group(ofBucket: units.bucket(at: time).key)
-            var sum = RunSum()
-            sum.count = UInt32(clamping: count)
-            table.add(sum, to: group)
-        }
-        return true
-    }
-}
-
-extension RunSum {
-    fileprivate init?(_ sum: EventSums.Sum) {
-        guard sum.running <= sum.count, let all = UInt32(exactly: sum.count) else { return nil }
-        self.init()
-        (count, finished) = (all, all - UInt32(sum.running))
-        (microseconds, longest, longestAt) = (sum.microseconds, sum.longest, sum.longestAt)
     }
 }

@@ -10,7 +10,7 @@ package struct Grouping: Equatable, Sendable {
     package var buckets: TimeBuckets?
     /// Each value has buckets of its own, called cells.
     package var hasCells: Bool = false
-    /// Whether durations are put into histograms. Nodes before `PeerVersion.v8` always do that.
+    /// Whether durations are put into histograms.
     package var hasPercentiles: Bool = true
 
     /// In the byte of the depth.

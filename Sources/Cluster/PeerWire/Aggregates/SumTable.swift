@@ -73,9 +73,9 @@ package struct SumTable: Sendable {
     }
 
     /// Adds an encoded sum to a group, or with nil passes over it. Its runs are taken from `budget`;
-    /// more than that is a defect. `isBinned`: a histogram follows the sum.
+    /// more than that is a defect.
     mutating func merge(
-        into group: Int?, isBinned: Bool, budget: inout UInt32, _ cursor: inout ByteCursor,
+        into group: Int?, budget: inout UInt32, _ cursor: inout ByteCursor,
         _ bytes: Span<UInt8>
     ) throws(ByteDefect) {
         let added = try RunSum(&cursor, bytes)
@@ -83,7 +83,7 @@ package struct SumTable: Sendable {
         budget -= added.count
         guard let group, hasHistograms else {
             if let group { sums[group].add(added) }
-            guard isBinned else { return }
+            guard hasHistograms else { return }
             return try DurationHistograms.skip(count: Int(added.finished), &cursor, bytes)
         }
         var sum: RunSum = sums[group]

@@ -9,6 +9,10 @@ package struct ValueGroups: Sendable {
         let group: Int
     }
 
+    /// The values that a merged aggregate keeps of one attribute. Further ones count only in the total.
+    package static let valueLimit: Int = 100_000
+    /// The bytes of those values; the same happens beyond it.
+    package static let valueBytes: Int = 16 * 1_024 * 1_024
     private static let seed: RevisionKey.Seed = .init(0)
 
     /// Row indexes, keyed by the value's hash. A collision takes the next key.
@@ -16,8 +20,8 @@ package struct ValueGroups: Sendable {
     private var rows: [Row] = []
     /// All values, so that none needs an allocation.
     private var text: [UInt8] = []
-    /// A value was left out because of `EventSums.valueLimit` or `valueBytes`.
-    package internal(set) var hasOverflowed: Bool = false
+    /// A value was left out because of `valueLimit` or `valueBytes`.
+    package private(set) var hasOverflowed: Bool = false
 
     package var count: Int { rows.count }
 
@@ -43,7 +47,7 @@ package struct ValueGroups: Sendable {
             key &+= 1
         }
         if isLimited,
-            rows.count >= EventSums.valueLimit || text.count + value.count > EventSums.valueBytes
+            rows.count >= Self.valueLimit || text.count + value.count > Self.valueBytes
         {
             hasOverflowed = true
             return nil

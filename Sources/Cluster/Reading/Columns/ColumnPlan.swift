@@ -34,7 +34,7 @@ extension ReadContext {
         var tail: [SegmentEntrySource]?
         switch request.form {
         case .count, .aggregate, .runs: tail = appliedTail()
-        case .places, .rows, .summaries, .sums, .listings, .export, .records: break
+        case .places, .rows, .summaries, .listings, .export, .records: break
         case .moments, .evidence, .signedEvidence, .removed, .removalRecords: return nil
         }
         guard

@@ -287,18 +287,13 @@ struct Administration {
 
     private func answer(_ request: Request, with answer: Answer, _ turn: inout Turn) {
         switch (request.wish, answer) {
-        case (.command(let command), .command(var result)):
-            if case .heldForCase = result, request.version < .v6 { result = .held }
+        case (.command(let command), .command(let result)):
             turn.send(to: .client(request.client)) { bytes in
                 Frame.append(.commandAnswer, to: &bytes) { payload in
                     CommandReply(id: command.id, outcome: result).append(to: &payload)
                 }
             }
         case (.cluster(let command), .cluster(var result)):
-            if case .estimate(var page) = result, request.version < .v8 {
-                (page.drop, page.effect) = (nil, nil)
-                result = .estimate(page)
-            }
             if case .members(var report) = result, !request.version.namesHostTokens {
                 report.hostTokens = []
                 result = .members(report)

@@ -19,7 +19,6 @@ extension Replica {
             pendingReset = (reset, leader)
             return .pending
         }
-        guard log.speakers.version(of: leader) >= .v8 else { return .olderLeader }
         turn.send(to: .peer(leader)) { bytes in
             Frame.append(.tokenReset, to: &bytes) { reset.append(to: &$0) }
         }

@@ -154,12 +154,7 @@ extension Archiver {
         }
         self.transfer?.phase = .state(manifest)
         self.transfer?.source = peer
-        // One that speaks an older version cannot send a long table.
-        let peers = log.peers(askedFirst: transfer.leader)
-        fetcher.want(
-            .stateTable(manifest.lastIndex),
-            from: peers.filter { log.speakers.version(of: $0) >= .v5 }
-                + peers.filter { log.speakers.version(of: $0) < .v5 })
+        fetcher.want(.stateTable(manifest.lastIndex), from: log.peers(askedFirst: transfer.leader))
         let archive = log.catalogue.archive
         fetch(manifest.segments.filter { !archive.names($0) }, from: transfer.leader, log, &turn)
         return true

@@ -17,9 +17,6 @@ package struct FetchJob: Sendable {
         case damagedTree
         /// These events, or their hashes, do not lead to the tree's root.
         case unproven(Range<UInt64>)
-        /// The requester wants a file whole, as before `PeerVersion.v5`, and it fits into no frame:
-        /// the answer is that it is not there.
-        case tooLong(FetchItem, byteCount: Int)
     }
 
     /// The manifest is another one with every segment: its parts are as many times as long, so that most
@@ -35,17 +32,13 @@ package struct FetchJob: Sendable {
     /// Where the entry is that was asked for, while that is held.
     private let place: Place?
     private let standing: LogStanding
-    private let committed: LogIndex
-    private let version: PeerVersion
     private let partBytes: Int
     private let log: PublishedLog?
 
-    /// `committed`: the last entry of which this node knows it. `version`: what the asker speaks.
     /// `partBytes`: of a state table. `log`: what is told of the tree over all events.
     /// `manifest`: to be given instead of the catalogue's.
     package init(
         destination: Destination, fetch: Fetch, catalogue: Catalogue, standing: LogStanding,
-        committed: LogIndex, speaking version: PeerVersion,
         partBytes: Int = ReplicaSettings().filePartBytes, log: PublishedLog? = nil,
         manifest: Manifest? = nil
     ) {
@@ -60,8 +53,6 @@ package struct FetchJob: Sendable {
                 nil
             }
         self.standing = standing
-        self.committed = committed
-        self.version = version
         self.partBytes = partBytes
         self.log = log
     }
@@ -70,11 +61,10 @@ package struct FetchJob: Sendable {
     @discardableResult
     package func run(_ source: any EntrySource, into output: inout [UInt8]) -> Finding? {
         var answer = answer(source)
-        let byteCount = answer.bytes.count
-        let isTooLong = byteCount > Fetched.longestBytes
-        if isTooLong { answer = Fetched(id: fetch.id, outcome: .absent) }
+        if answer.bytes.count > Fetched.longestBytes {
+            answer = Fetched(id: fetch.id, outcome: .absent)
+        }
         Frame.append(.fetched, to: &output) { answer.append(to: &$0) }
-        if isTooLong { return .tooLong(fetch.item, byteCount: byteCount) }
         guard answer.outcome == .damaged, !answer.isExpired else { return nil }
         return switch fetch.item {
         case .chunkDigests(let name), .chunk(let name, _): .damaged(name)
@@ -89,7 +79,7 @@ package struct FetchJob: Sendable {
         do {
             let bytes = try read(source)
             if fetch.item.isEntry {
-                return Fetched(id: fetch.id, standing: standing, entry: bytes, speaking: version)
+                return Fetched(id: fetch.id, standing: standing, entry: bytes)
             }
             return Fetched(
                 id: fetch.id, outcome: bytes == nil ? .absent : .found, bytes: bytes ?? [])
@@ -130,9 +120,6 @@ package struct FetchJob: Sendable {
             return try source.entry(at: place).bytes
         case .entryAt(let index):
             guard let place = try place(of: index, source) else { return nil }
-            guard version >= .v4 || index <= committed else {
-                throw ReplicaFailure.storage("entry \(index) is not known to be committed")
-            }
             return try source.entry(at: place).bytes
         case .manifestPart(let offset):
             let bytes = manifest.encoded(SHA256())
@@ -172,8 +159,8 @@ package struct FetchJob: Sendable {
 
     private func part(from offset: UInt64, of byteCount: Int, upTo limit: Int) -> Range<Int> {
         var limit = limit
-        // Heartbeats wait for a whole part. Nodes of protocol 6 request several small ones at once.
-        if case .peer = destination, version >= .v6 { limit = min(limit, Fetcher.pieceBytes) }
+        // Heartbeats wait for a whole part. Nodes request several small ones at once.
+        if case .peer = destination { limit = min(limit, Fetcher.pieceBytes) }
         let start = min(Int(clamping: offset), byteCount)
         return start..<min(start + limit, byteCount)
     }

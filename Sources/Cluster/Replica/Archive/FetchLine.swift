@@ -32,7 +32,6 @@ struct FetchLine {
         let serial: UInt64
         /// The expected size of the reply.
         let byteCount: Int
-        let version: PeerVersion
         let sentAt: Instant
         /// The bytes that the connection had delivered, and since when, at the time the request was
         /// sent.
@@ -44,11 +43,10 @@ struct FetchLine {
         /// A later request was answered, so this one was probably lost with a connection.
         fileprivate var isOvertaken = false
 
-        init(id: UInt64, serial: UInt64, byteCount: Int, version: PeerVersion, sentAt: Instant) {
+        init(id: UInt64, serial: UInt64, byteCount: Int, sentAt: Instant) {
             self.id = id
             self.serial = serial
             self.byteCount = byteCount
-            self.version = version
             self.sentAt = sentAt
         }
     }

@@ -9,7 +9,7 @@ import Records
 /// Pieces of files that are asked of peers: bounded in flight and in rate, asked of the next peer
 /// when one does not have it or does not answer.
 struct Fetcher {
-    /// A chunk, and a part of a file between nodes of protocol 6.
+    /// A chunk, and a part of a file between nodes.
     static let pieceBytes = 64 * 1_024
     /// The expected size of a reply whose size is not known.
     static let unknownBytes = 16 * 1_024
@@ -120,11 +120,7 @@ struct Fetcher {
     // MARK: Asking
 
     /// Turns to other peers for what is overdue, and asks for what the windows and the rate allow.
-    /// `version`: what a peer speaks.
-    mutating func turn(
-        now: Instant, speaking version: (NodeID) -> PeerVersion = { _ in .v3 },
-        ask: (NodeID, Fetch) -> Void
-    ) {
+    mutating func turn(now: Instant, ask: (NodeID, Fetch) -> Void) {
         guard now >= dueAt else { return }
         expire(now: now)
         earn(now: now)
@@ -150,7 +146,7 @@ struct Fetcher {
                 break
             }
             let peer = lines[line].peer
-            ask(peer, request(at: index, on: line, speaking: version(peer), now: now))
+            ask(peer, request(at: index, on: line, now: now))
             roomAt[line] = lines[line].roomAt
         }
         for line in lines { dueAt = min(dueAt, line.deadline) }
@@ -188,9 +184,7 @@ struct Fetcher {
         return silent
     }
 
-    private mutating func request(
-        at index: Int, on line: Int, speaking version: PeerVersion, now: Instant
-    ) -> Fetch {
+    private mutating func request(at index: Int, on line: Int, now: Instant) -> Fetch {
         let item = wanted[index]
         defer { nextID &+= 1 }
         wanted[index].request = nextID
@@ -198,10 +192,8 @@ struct Fetcher {
         allowance -= min(allowance, UInt64(item.byteCount))
         lines[line].send(
             FetchLine.Request(
-                id: nextID, serial: item.serial, byteCount: item.byteCount, version: version,
-                sentAt: now))
-        let part = version >= .v5 ? item.item.part(from: item.offset) : nil
-        return Fetch(id: nextID, item: part ?? item.item)
+                id: nextID, serial: item.serial, byteCount: item.byteCount, sentAt: now))
+        return Fetch(id: nextID, item: item.item.part(from: item.offset) ?? item.item)
     }
 
     /// The item after `peer` has failed to give it. After the last peer it pauses.
@@ -259,11 +251,7 @@ struct Fetcher {
         let item = wanted.remove(at: index)
         taken = (item, peer)
         guard item.item.part(from: 0) != nil else { return (item.item, answer.bytes) }
-        let whole =
-            request.version >= .v5
-            ? takePart(answer.bytes, of: item, from: peer, speaking: request.version, now: now)
-            : answer.bytes
-        guard let whole else { return nil }
+        guard let whole = takePart(answer.bytes, of: item, from: peer, now: now) else { return nil }
         forget { $0 == item.item }
         return (item.item, whole)
     }
@@ -281,8 +269,7 @@ struct Fetcher {
 
     /// The whole file, after its last part.
     private mutating func takePart(
-        _ reply: [UInt8], of part: Wanted, from peer: NodeID, speaking version: PeerVersion,
-        now: Instant
+        _ reply: [UInt8], of part: Wanted, from peer: NodeID, now: Instant
     ) -> [UInt8]? {
         let known = assemblies.firstIndex { $0.item == part.item }
         var assembly = known.map { assemblies.remove(at: $0) } ?? FileAssembly(part.item)
@@ -290,7 +277,7 @@ struct Fetcher {
             item: part.item, byteCount: Self.unknownBytes,
             peers: [peer] + part.peers.filter { $0 != peer },
             failed: part.failed.filter { $0 != peer })
-        switch assembly.take(reply, at: part.offset, readsAhead: version >= .v6) {
+        switch assembly.take(reply, at: part.offset) {
         case .whole(let bytes): return bytes
         case .wrong: reject(now: now)
         case .replaced:

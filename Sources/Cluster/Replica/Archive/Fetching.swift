@@ -12,10 +12,8 @@ extension ReplicatedLog {
         _ fetch: Fetch, to destination: Destination, tree: TreeRoot? = nil,
         manifest: Manifest? = nil, _ turn: inout Turn
     ) {
-        var version = PeerVersion.newest
         var published: PublishedLog?
         if case .tree(let item) = fetch.item { published = publishedLog(item, tree) }
-        if case .peer(let peer) = destination { version = speakers.version(of: peer) }
         turn.fetches.append(
             FetchJob(
                 destination: destination, fetch: fetch, catalogue: catalogue,
@@ -23,7 +21,6 @@ extension ReplicatedLog {
                     term: consensus.durableTerm,
                     leads: consensus.role == .leader && consensus.durableTerm == consensus.term,
                     last: catalogue.lastPosition),
-                committed: consensus.commitIndex, speaking: version,
                 partBytes: settings.filePartBytes, log: published, manifest: manifest))
     }
 
@@ -37,8 +34,6 @@ extension ReplicatedLog {
     /// A peer, or a backup, asked for what this node could not give.
     mutating func noteFetch(_ finding: FetchJob.Finding, _ turn: inout Turn) {
         switch finding {
-        case .tooLong(let item, let byteCount):
-            turn.notices.append(.tooLong("\(item)", byteCount: byteCount))
         case .damagedTree, .unproven: break
         case .damagedState(let seal):
             // A node that is far behind cannot do without: the next SEAL writes another one.
@@ -60,7 +55,7 @@ extension Archiver {
         _ fetch: Fetch, of peer: NodeID, tree: TreeRoot?, _ log: ReplicatedLog, _ turn: inout Turn
     ) {
         var manifest: Manifest?
-        if case .manifestPart(let offset) = fetch.item, log.speakers.version(of: peer) >= .v6 {
+        if case .manifestPart(let offset) = fetch.item {
             if offset == 0 {
                 let members = log.peers
                 servedManifests = servedManifests.filter { members.contains($0.key) }
@@ -76,7 +71,7 @@ extension Archiver {
         guard !fetcher.isIdle, turn.now >= noRoomUntil else { return }
         skipMissing(log, &turn)
         var sent: [(NodeID, Fetch)] = []
-        fetcher.turn(now: turn.now, speaking: log.speakers.version) { sent.append(($0, $1)) }
+        fetcher.turn(now: turn.now) { sent.append(($0, $1)) }
         for (peer, fetch) in sent {
             turn.send(to: .peer(peer)) { bytes in
                 Frame.append(.fetch, to: &bytes) { fetch.append(to: &$0) }

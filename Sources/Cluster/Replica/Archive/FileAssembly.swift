@@ -26,9 +26,9 @@ struct FileAssembly {
     /// Everything before it has arrived.
     var offset: UInt64 { gathered.offset }
 
-    /// Takes the reply for the part at `start`. The sender chooses the length of parts; with
-    /// `readsAhead`, the next ones are taken to be as long as this one.
-    mutating func take(_ reply: [UInt8], at start: UInt64, readsAhead: Bool) -> Progress {
+    /// Takes the reply for the part at `start`. The sender chooses the length of parts; the
+    /// next ones are taken to be as long as this one.
+    mutating func take(_ reply: [UInt8], at start: UInt64) -> Progress {
         guard let part = try? FilePart(reply.span) else { return .wrong }
         early[start] = reply
         while let next = early.removeValue(forKey: offset) {
@@ -43,7 +43,7 @@ struct FileAssembly {
         requested.removeAll { $0 < arrived }
         let length = UInt64(max(part.bytes.count, 1))
         var starts: [UInt64] = requested.contains(offset) ? [] : [offset]
-        if readsAhead, start < offset {
+        if start < offset {
             var next = max(requested.max() ?? 0, offset) + length
             while next < min(part.byteCount, offset + Self.readAheadParts * length) {
                 starts.append(next)

@@ -23,7 +23,7 @@ extension ReplicatedLog {
         guard awaitsRaise, let leader = consensus.leader, leader != identity.nodeID else {
             return false
         }
-        return speakers.version(of: leader) == LogRules.minimum.spoken
+        return speakers.versions(of: leader)?.upperBound == LogRules.minimum.spoken.rawValue
     }
 
     /// Proposes the raise, unless an entry that may be the raise is still to be applied.

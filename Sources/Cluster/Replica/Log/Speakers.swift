@@ -15,10 +15,6 @@ struct Speakers {
         nodes.first { $0.id == node }?.versions
     }
 
-    func knowsProbes(_ node: NodeID) -> Bool { version(of: node) >= .v6 }
-
-    /// The protocol version for frames to the node; the oldest until it announces its versions.
-    func version(of node: NodeID) -> PeerVersion {
-        versions(of: node).flatMap { PeerVersion(common: $0) } ?? .v3
-    }
+    /// Whether a handshake with the node has succeeded since this one started.
+    func hasMet(_ node: NodeID) -> Bool { versions(of: node) != nil }
 }

@@ -48,18 +48,13 @@ struct HandoverPolicy {
         func improves(on leader: LeaderFitness, _ cause: Cause) -> Bool {
             let gain: Int = Int(fitness.gateways) - Int(leader.gateways)
             switch cause {
-            case .noGateway: return gain > 0 && leader.gateways == 0 && !leader.hasOlderGateways
-            case .severalGateways: return gain > 1 && keepsOlderGateways(of: leader)
+            case .noGateway: return gain > 0 && leader.gateways == 0
+            case .severalGateways: return gain > 1
             case .oneGateway:
-                return gain > 0 && !fitness.hasYielded && keepsOlderGateways(of: leader)
+                return gain > 0 && !fitness.hasYielded
             case .wrongClock:
                 return gain >= 0 && outvotesLeader && !fitness.isClockWrong
-                    && keepsOlderGateways(of: leader)
             }
-        }
-
-        private func keepsOlderGateways(of leader: LeaderFitness) -> Bool {
-            fitness.hasOlderGateways || !leader.hasOlderGateways
         }
     }
 

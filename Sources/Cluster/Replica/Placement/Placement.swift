@@ -125,15 +125,14 @@ extension ReplicatedLog {
     }
 
     /// Whether a new leader still waits for readings of its voters' clocks, as after a start of all
-    /// nodes. Peers of an older release send none, and are taken to agree.
+    /// nodes.
     func awaitsClocks(_ turn: borrowing Turn) -> Bool {
         let (wall, now): (Timestamp, Instant) = (turn.wall, turn.now)
         guard now.nanoseconds(since: placement.electedAt) < Placement.firstReadingNanoseconds,
-            voters.contains(where: { $0 != identity.nodeID && speakers.version(of: $0) >= .v6 })
+            voters.contains(where: { $0 != identity.nodeID && speakers.hasMet($0) })
         else { return false }
         let agreeing: Int = voters.count { voter in
             voter == identity.nodeID || placement.clocks.agrees(voter, with: wall, now: now)
-                || speakers.versions(of: voter) != nil && speakers.version(of: voter) < .v6
         }
         return agreeing <= voters.count / 2 && placement.outvotedSince == nil
     }
@@ -202,21 +201,18 @@ extension Replica {
     private func fitness(isClockWrong: Bool, now: Instant) -> LeaderFitness {
         var fitness = LeaderFitness(
             gateways: UInt16(clamping: log.placement.gateways.count(now: now)))
-        fitness.hasOlderGateways = clients.contains { $0.version < .v6 }
         if log.wantsLeadForRaise { fitness.gateways = .max }
         fitness.isClockWrong = isClockWrong
         fitness.hasYielded = log.placement.policy.recentHandovers(now: now) > 0
-        // A peer of an older release sends no reports, and is assumed to be in reach.
         let reached: Int = log.voters.count { voter in
             voter == log.identity.nodeID || log.placement.clocks.hasRoundTrip(to: voter, now: now)
-                || log.speakers.versions(of: voter) != nil && log.speakers.version(of: voter) < .v6
         }
         fitness.reachesMajority = reached > log.voters.count / 2
         return fitness
     }
 
     private func reportFitness(_ turn: inout Turn) {
-        for peer in log.peers where log.speakers.version(of: peer) >= .v6 {
+        for peer in log.peers where log.speakers.hasMet(peer) {
             let report = FitnessReport(
                 fitness: log.placement.own, clock: turn.wall, sentAt: turn.now,
                 echo: log.placement.peer(peer)?.report.sentAt ?? .zero)

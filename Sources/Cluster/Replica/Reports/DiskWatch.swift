@@ -115,9 +115,7 @@ extension Replica {
         integrity.recorder.note(health.report, of: log.identity.nodeID)
         for peer in log.peers {
             turn.send(to: .peer(peer)) { bytes in
-                Frame.append(.nodeHealth, to: &bytes) {
-                    health.append(to: &$0, speaking: log.speakers.version(of: peer))
-                }
+                Frame.append(.nodeHealth, to: &bytes) { health.append(to: &$0) }
             }
         }
         if log.disks.own.isLow || !log.replaced.isEmpty { yieldLeadership(&turn) }

@@ -45,9 +45,6 @@ extension Replica {
         log.carryOut(&turn)
     }
 
-    /// Whether the peer's release knows probes.
-    func isProbed(_ peer: NodeID) -> Bool { log.speakers.knowsProbes(peer) }
-
     mutating func sendProbes(_ turn: inout Turn) {
         let leader: NodeID? = log.consensus.leader
         guard turn.now >= probes.deadline || leader != probes.leader else { return }
@@ -60,7 +57,7 @@ extension Replica {
             probes.idleDeadline = turn.now.advanced(byNanoseconds: ProbeSchedule.idleNanoseconds)
         }
         let request = Probe(nonce: probes.nonce, sentAt: turn.now, body: .request)
-        for peer in log.peers where (isForAll || peer == leader) && isProbed(peer) {
+        for peer in log.peers where (isForAll || peer == leader) && log.speakers.hasMet(peer) {
             send(request, to: peer, &turn)
         }
     }
@@ -70,7 +67,7 @@ extension Replica {
     ) {
         switch probe.body {
         case .request:
-            let commit: Probe.Commit? = commitConfirmedAt(now: turn.now).map { time in
+            let commit: Probe.Commit? = log.consensus.commitConfirmedAt(now: turn.now).map { time in
                 Probe.Commit(
                     index: log.consensus.commitIndex,
                     ageNanoseconds: turn.now.nanoseconds(since: time))
@@ -91,15 +88,8 @@ extension Replica {
 
     /// Dates a leader's own state.
     mutating func noteOwnCommit(now: Instant) {
-        guard let time = commitConfirmedAt(now: now) else { return }
+        guard let time = log.consensus.commitConfirmedAt(now: now) else { return }
         freshness.heard(commit: log.consensus.commitIndex, at: time)
-    }
-
-    private func commitConfirmedAt(now: Instant) -> Instant? {
-        // The method `isProbed` would capture a copy of the whole replica.
-        log.consensus.commitConfirmedAt(now: now) { [speakers = log.speakers] in
-            speakers.knowsProbes($0)
-        }
     }
 
     private func send(_ probe: Probe, to peer: NodeID, _ turn: inout Turn) {

@@ -184,21 +184,15 @@ extension Replica {
         return care
     }
 
-    /// In as many frames as it needs; a gateway of an older release gets none that does not fit into one.
+    /// In as many frames as it needs.
     private func sendDirectory(to client: ClientID, _ turn: inout Turn) {
         let directory = log.ledger.directory.whole
-        let version = clients.first { $0.id == client }?.version ?? .newest
-        guard version >= .v5 || directory.count <= Frame.payloadBytes else {
-            turn.notices.append(.tooLong("directory", byteCount: directory.count))
-            return
-        }
         turn.send(to: .client(client)) { DirectoryFrames.append(directory, to: &$0) }
     }
 
     func send(_ status: NodeStatus, to client: ClientID, _ turn: inout Turn) {
-        let version = clients.first { $0.id == client }?.version ?? .newest
         turn.send(to: .client(client)) { bytes in
-            Frame.append(.status, to: &bytes) { status.append(to: &$0, speaking: version) }
+            Frame.append(.status, to: &bytes) { status.append(to: &$0) }
         }
     }
 }

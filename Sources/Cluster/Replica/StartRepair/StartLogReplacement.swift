@@ -39,7 +39,6 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
     private let disk: D
     private var maintainer: Maintainer<D>
     private var fetcher: Fetcher
-    private var speakers = Speakers()
     private var plan = TransferPlan()
     private var fetches: [SegmentFetch] = []
     private var phase = Phase.manifest
@@ -87,7 +86,6 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
     ) {
         guard let peer = hello.node else { return }
         if !peers.contains(peer) { peers.append(peer) }
-        speakers.note(hello)
         guard kind == .fetched else { return }
         do {
             var reply = try Fetched(payload, bytes)
@@ -120,9 +118,7 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         case .segments: skipMissing()
         default: break
         }
-        // Only logs with rules 3 have a tree.
-        let speakers = speakers
-        fetcher.turn(now: now, speaking: { max(speakers.version(of: $0), .v5) }) { peer, fetch in
+        fetcher.turn(now: now) { peer, fetch in
             outcome.send(.fetch, to: peer) { fetch.append(to: &$0) }
         }
     }

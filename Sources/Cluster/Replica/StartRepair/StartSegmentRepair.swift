@@ -83,12 +83,12 @@ package struct StartSegmentRepair<D: Disk>: StartRepair {
         _ kind: FrameKind, _ payload: Range<Int>, in bytes: Span<UInt8>, from hello: Handshake,
         now: Instant, into outcome: inout RepairOutcome
     ) {
-        guard let peer = hello.node, let version = hello.common else { return }
+        guard let peer = hello.node else { return }
         meet(peer)
         do {
             switch kind {
             case .fetch:
-                answer(try Fetch(payload, bytes), to: peer, speaking: version, into: &outcome)
+                answer(try Fetch(payload, bytes), to: peer, into: &outcome)
             case .fetched:
                 try take(try Fetched(payload, bytes), from: peer, now: now, into: &outcome)
             default: break
@@ -149,15 +149,14 @@ package struct StartSegmentRepair<D: Disk>: StartRepair {
 
     /// Like a node that runs: this one's log is whole, but for the archive.
     private func answer(
-        _ fetch: Fetch, to peer: NodeID, speaking version: PeerVersion,
+        _ fetch: Fetch, to peer: NodeID,
         into outcome: inout RepairOutcome
     ) {
         let catalogue = recovered.catalogue
         let job = FetchJob(
             destination: .peer(peer), fetch: fetch, catalogue: catalogue,
             standing: LogStanding(
-                term: recovered.vote.term, leads: false, last: catalogue.lastPosition),
-            committed: catalogue.archive.lastIndex, speaking: version)
+                term: recovered.vote.term, leads: false, last: catalogue.lastPosition))
         outcome.append(to: peer) { job.run(source, into: &$0) }
     }
 }

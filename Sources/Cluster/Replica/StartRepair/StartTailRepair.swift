@@ -74,17 +74,17 @@ package struct StartTailRepair<D: Disk>: StartRepair {
         _ kind: FrameKind, _ payload: Range<Int>, in bytes: Span<UInt8>, from hello: Handshake,
         now: Instant, into outcome: inout RepairOutcome
     ) {
-        guard let peer = hello.node, let version = hello.common else { return }
+        guard let peer = hello.node else { return }
         peers.meet(peer)
         do {
             switch kind {
             case .fetch:
-                answer(try Fetch(payload, bytes), to: peer, speaking: version, into: &outcome)
+                answer(try Fetch(payload, bytes), to: peer, into: &outcome)
             case .fetched:
                 let fetched = try Fetched(payload, bytes)
                 guard peers.accept(fetched.id, from: peer, now: now) else { return }
                 take(
-                    fetched, from: peer, disk: hello.incarnation, speaking: version, now: now,
+                    fetched, from: peer, disk: hello.incarnation, now: now,
                     into: &outcome)
             case .voteRequest:
                 let message = try ConsensusFrames.read(kind, payload, bytes).message
@@ -114,19 +114,19 @@ package struct StartTailRepair<D: Disk>: StartRepair {
     // MARK: Asking
 
     private mutating func take(
-        _ fetched: Fetched, from peer: NodeID, disk: Identifier, speaking version: PeerVersion,
+        _ fetched: Fetched, from peer: NodeID, disk: Identifier,
         now: Instant, into outcome: inout RepairOutcome
     ) {
         var entry: Entry?
         if fetched.outcome == .found {
-            entry = try? Entry(verifying: fetched.entry(speaking: version))
+            entry = try? Entry(verifying: fetched.entry)
             guard let entry, isWanted(entry.header) else {
                 peers.note(nil, from: peer, now: now)
                 return outcome.notices.append(.fetchedWrong(peer))
             }
             outcome.fetchedCount += 1
         }
-        let answer = fetched.standing(speaking: version).map {
+        let answer = fetched.standing.map {
             RepairPeers.Answer(disk: disk, standing: $0, entry: entry)
         }
         peers.note(answer, from: peer, now: now)
@@ -252,17 +252,16 @@ package struct StartTailRepair<D: Disk>: StartRepair {
     // MARK: Answering
 
     private func answer(
-        _ fetch: Fetch, to peer: NodeID, speaking version: PeerVersion,
+        _ fetch: Fetch, to peer: NodeID,
         into outcome: inout RepairOutcome
     ) {
         let catalogue = remains.recovered.catalogue
         if fetch.item.isEntry, fetch.item.index > catalogue.lastIndex {
-            let answer = damagedPart(fetch, speaking: version)
+            let answer = damagedPart(fetch)
             return outcome.send(.fetched, to: peer) { answer.append(to: &$0) }
         }
         let job = FetchJob(
-            destination: .peer(peer), fetch: fetch, catalogue: catalogue, standing: standing,
-            committed: catalogue.archive.lastIndex, speaking: version)
+            destination: .peer(peer), fetch: fetch, catalogue: catalogue, standing: standing)
         outcome.append(to: peer) { job.run(source, into: &$0) }
     }
 
@@ -275,7 +274,7 @@ package struct StartTailRepair<D: Disk>: StartRepair {
 
     /// About an entry in or behind the faulty part. That this node never had it, it says only of
     /// what its persist record excludes.
-    private func damagedPart(_ fetch: Fetch, speaking version: PeerVersion) -> Fetched {
+    private func damagedPart(_ fetch: Fetch) -> Fetched {
         let tail = remains.tail
         let index = fetch.item.index
         var isOther = false
@@ -287,14 +286,14 @@ package struct StartTailRepair<D: Disk>: StartRepair {
                 }
             if let entry {
                 return Fetched(
-                    id: fetch.id, standing: standing, entry: entry.bytes, speaking: version)
+                    id: fetch.id, standing: standing, entry: entry.bytes)
             }
             isOther = index == tail.lastPosition.index && checksum != tail.lastChecksum
         }
         guard !tail.isDoubtful, index > tail.lastPosition.index || isOther else {
             return Fetched(id: fetch.id, outcome: .damaged)
         }
-        return Fetched(id: fetch.id, standing: standing, entry: nil, speaking: version)
+        return Fetched(id: fetch.id, standing: standing, entry: nil)
     }
 }
 

@@ -76,9 +76,9 @@ package enum QueryTerm: Equatable, Sendable {
     case outcome(EventOutcome)
     /// The event has a stop_time.
     case finished
-    /// The revision was posted without alerts. Only for nodes of `PeerVersion.v7`.
+    /// The revision was posted without alerts.
     case alertsSuppressed
-    /// This token wrote the revision. Only for nodes of `PeerVersion.v8`.
+    /// This token wrote the revision.
     case writtenBy(TokenID)
 
     /// The condition of a word or phrase.

@@ -1,3 +1,5 @@
+import Records
+
 /// One node in the cluster's status.
 package struct NodeView: StatusObject {
     package struct Peer: StatusObject {
@@ -147,6 +149,8 @@ package struct NodeView: StatusObject {
     var awaitsJoin: Bool {
         isInvited && !isReachable && !isLinkRefused && incarnation == .some(nil)
     }
+    /// Whether its release is too old to speak with this one.
+    package var hasRetiredProtocol: Bool { protocolVersion.map(PeerVersion.isRetired) ?? false }
     package var diskWentBack: Bool { isDistrusted == true }
     package var hasDiskRoom: Bool? { storage.totalBytes > 0 ? !storage.isLow : nil }
     /// Whether events or background work wait for disk space.

@@ -20,10 +20,6 @@ struct CountedLimit: Sendable {
         remedy:
             "replace tokens less often; only `daybook restore` without --keep-tokens clears them"
     )
-    /// The limit of a leader that runs an earlier release.
-    static let allTokens: CountedLimit = .init(
-        noun: "tokens", limit: DirectoryLimits.activeTokens,
-        remedy: "upgrade the nodes, because earlier releases count revoked tokens too")
     static let users: CountedLimit = .init(
         noun: "users", limit: DirectoryLimits.users,
         remedy: "delete unused ones with `daybook user delete EMAIL`")
@@ -79,11 +75,7 @@ struct CountedLimit: Sendable {
     {
         switch change {
         case .createToken:
-            if directory.revokedTokenCount >= revokedTokens.limit { return revokedTokens }
-            let isAtOlderLimit: Bool =
-                directory.activeTokenCount < activeTokens.limit
-                && directory.tokens.count >= allTokens.limit
-            return isAtOlderLimit ? allTokens : activeTokens
+            return directory.revokedTokenCount >= revokedTokens.limit ? revokedTokens : activeTokens
         case .directory(.createUser): return users
         case .directory(.createSession): return sessions
         case .directory(.signIn): return directory.users.count >= users.limit ? users : sessions

@@ -6,21 +6,15 @@ import Records
 package protocol BufferedReader: GatewayReader {
     /// Whether `advance` also gets the slices that are gaps (`Slice.isGap`).
     var skipsDamage: Bool { get }
-    /// Gets `start`, `fetched`, `computed`, `receipt`, and each `slice` or `page` that could be read.
+    /// Gets `start`, `fetched`, `computed`, `receipt`, and each `slice` that could be read.
     mutating func advance(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
     ) throws(Refusal) -> [ExchangeAction]
-    /// Prepares to `start` again in the words of an older node, or throws `Refusal.olderNode`.
-    mutating func fallBack(_ context: ReaderContext) throws(Refusal)
 }
 
 extension BufferedReader {
     package var skipsDamage: Bool { false }
     var askFirstQuestion: [ExchangeAction] { firstQuestion.map { [.ask(.linearizable, $0)] } ?? [] }
-
-    package mutating func fallBack(_ context: ReaderContext) throws(Refusal) {
-        throw .olderNode(context)
-    }
 
     package mutating func step(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState,
@@ -33,7 +27,7 @@ extension BufferedReader {
         }
     }
 
-    private mutating func usable(_ input: ReadInput, _ context: ReaderContext) throws(Refusal)
+    private func usable(_ input: ReadInput, _ context: ReaderContext) throws(Refusal)
         -> ReadInput
     {
         switch input {
@@ -42,27 +36,24 @@ extension BufferedReader {
                 throw Refusal(damage: slice.rows)
             }
             return .slice(slice)
-        case .page(let head, let rows) where head.outcome != .found: throw Refusal(damage: rows)
         case .sliceFailed: throw Refusal(.notReady)
         case .sliceRefused(let refusal): throw refusal
-        case .sliceUnsupported:
-            try fallBack(context)
-            return .start(isHead: false)
+        case .sliceUnsupported: throw .olderNode(context)
         default: return input
         }
     }
 }
 
 extension Refusal {
-    /// The node that is to answer does not know `parameters`, or else the query.
-    static func olderNode(_ context: ReaderContext, parameters: [String] = []) -> Refusal {
+    /// The node that is to answer runs the previous release, and does not know the query.
+    static func olderNode(_ context: ReaderContext) -> Refusal {
         let node =
             context.leaderEnd == nil
             ? "No node leads, and the one with the newest events" : "The node that leads"
-        let unknown =
-            parameters.isEmpty ? "this query or these filters" : parameters.joined(separator: ", ")
         return Refusal(
-            .notReady, "\(node) runs an older release, which does not know \(unknown): upgrade it.",
+            .notReady,
+            "\(node) runs an older release, which does not know this query or these filters: "
+                + "upgrade it.",
             reason: .olderRelease)
     }
 }

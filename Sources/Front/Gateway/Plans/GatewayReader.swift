@@ -54,8 +54,6 @@ package enum ReadInput: Sendable {
     /// A slice that arrives while the connection has no output waiting. A stream may request the
     /// next slice first, so that the node reads it while these rows are converted and sent.
     case sliceWhileDrained(Slice)
-    /// The reply of an older node that does not support slices.
-    case page(RowsHead, [UInt8])
     /// The response to a fetch; nil if no node answered. `isSigning`: some node has the log's key.
     case fetched(Fetched?, FetchItem, isSigning: Bool)
     /// `compute` has run.

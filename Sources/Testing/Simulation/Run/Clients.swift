@@ -97,13 +97,9 @@ extension Simulation {
                 .linearizable, .event(uniqueID: uniqueID, revision: nil, history: false),
                 exchange: exchange, now: now)
         case .page(let from, let consistency):
-            // Gateways of the last release ask for pages.
             let slice = slice(from: from)
-            let page = PageRequest(
-                from: from, until: nil, filter: slice.filter, byteLimit: slice.byteLimit,
-                waits: slice.waits)
-            let isPage = workload.random.chance(30)
-            if case .after(let end) = consistency, !isPage, !slice.waits, from < end,
+            let readsAhead = !workload.random.chance(30)
+            if case .after(let end) = consistency, readsAhead, !slice.waits, from < end,
                 gateway.client.readerCount > 1
             {
                 var replay = slice
@@ -112,7 +108,7 @@ extension Simulation {
                 continueReplay(operation, at: gateway)
             } else {
                 gateway.client.query(
-                    consistency, isPage ? .page(page) : .slice(slice), exchange: exchange, now: now)
+                    consistency, .slice(slice), exchange: exchange, now: now)
             }
         case .newest(let consistency):
             var slice = slice(from: .zero)

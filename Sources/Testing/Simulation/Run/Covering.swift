@@ -37,7 +37,7 @@ extension Simulation {
         case .diskLow(let isLow, free: _): statistics.cover(isLow ? .diskLow : .diskRoomAgain)
         case .yields, .leadsWithDisputedClock: break
         case .serving, .followerNeedsInstall, .sealed, .compacted, .fetched, .damaged, .miswritten,
-            .peerRefused, .membersChange, .retired, .tooLong,
+            .peerRefused, .membersChange, .retired,
             .integrity, .logAhead, .logKeyDiffers, .treeDiffers:
             break
         }

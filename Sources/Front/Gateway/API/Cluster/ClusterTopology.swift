@@ -5,7 +5,7 @@ package import Records
 /// The connectivity between nodes, and the losses that the cluster survives, from the statuses that
 /// a gateway has.
 ///
-/// nil always means unknown: the node is not heard, has just started, or runs an older release.
+/// nil always means unknown: the node is not heard, or has just started.
 package struct ClusterTopology {
     /// Peers send a frame every second. After this long without one, a link counts as down.
     static let silenceMilliseconds: UInt32 = 3_000

@@ -25,17 +25,9 @@ enum LimitStatus {
         _ directory: Directory, _ nodes: [ClusterClient.Node], at time: Timestamp
     ) -> [Usage] {
         let leader: NodeStatus? = ClusterTopology(nodes).leader
-        let isLeaderOlder: Bool = nodes.contains { node in
-            node.id == leader?.node && node.versions?.upperBound ?? .max < PeerVersion.v6.rawValue
-        }
-        let tokens: [Usage] =
-            isLeaderOlder
-            ? [(.allTokens, directory.tokens.count)]
-            : [
-                (.activeTokens, directory.activeTokenCount),
-                (.revokedTokens, directory.revokedTokenCount),
-            ]
-        let others: [Usage] = [
+        let usages: [Usage] = [
+            (.activeTokens, directory.activeTokenCount),
+            (.revokedTokens, directory.revokedTokenCount),
             (.users, directory.users.count), (.sessions, directory.sessionCount(at: time)),
             (.applications, directory.applications.count), (.roles, directory.roles.count),
             (.subscriptions, directory.subscriptions.count), (.sinks, directory.sinkIDs.count),
@@ -45,8 +37,8 @@ enum LimitStatus {
             (.caseHolds, leader.map { Int($0.storage.compaction.caseHolds) }),
             (.watchedRuns, leader?.watches?.runs),
         ]
-        guard let usage = leader?.watches else { return tokens + others }
+        guard let usage = leader?.watches else { return usages }
         let watches: Usage = (.watches(limit: usage.watchLimit), usage.watches)
-        return tokens + others + [watches]
+        return usages + [watches]
     }
 }

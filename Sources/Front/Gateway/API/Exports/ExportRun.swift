@@ -4,7 +4,7 @@ package import Records
 
 // Invariants:
 // - rows come in sequence order, each once, and show the log as it was at `until`
-// - a removed revision that may belong to the export has a row or is counted, or `leftOut` is nil
+// - a removed revision that may belong to the export has a row or is counted
 // - the selection holds one bit for each of at most `windowSequences` sequences
 
 /// The reads of an export without a proof, slice after slice.
@@ -41,8 +41,6 @@ package struct ExportRun: Sendable {
     private var nextWindow: Sequence?
     private var leftOutByScan: LeftOut = .init()
     private var leftOutByFetch: LeftOut = .init()
-    /// False once a node of an older release has answered.
-    private var isCounted: Bool = true
     /// The sequence before which it ends; nil until that is known.
     package private(set) var until: Sequence?
     /// nil unless events of the export may have expired.
@@ -76,10 +74,8 @@ package struct ExportRun: Sendable {
 
     package var heldBytes: Int { selection.heldBytes }
 
-    /// nil if the nodes could not count.
-    package var leftOut: LeftOut? {
-        guard isCounted else { return nil }
-        return LeftOut(
+    package var leftOut: LeftOut {
+        LeftOut(
             compacted: leftOutByScan.compacted + leftOutByFetch.compacted,
             erased: leftOutByScan.erased + leftOutByFetch.erased,
             expired: leftOutByScan.expired + leftOutByFetch.expired, horizon: horizon,
@@ -102,13 +98,9 @@ package struct ExportRun: Sendable {
         case .scanning(let from, let revisionsFrom):
             (request.from, request.filter) = (from, filter)
             if revisions != .all { request.filter.newestBefore = request.until ?? .greatest }
-            if isCounted {
-                request.export.includesRemoved = includesRemoved
-                request.export.listsRevisions = revisions == .history
-                (request.export.rowsFrom, request.export.revisionsFrom) = (rowsFrom, revisionsFrom)
-            } else {
-                (request.form, request.from) = (.rows, max(from, rowsFrom))
-            }
+            request.export.includesRemoved = includesRemoved
+            request.export.listsRevisions = revisions == .history
+            (request.export.rowsFrom, request.export.revisionsFrom) = (rowsFrom, revisionsFrom)
         case .fetching(let sequences):
             request.named = sequences
             (request.from, request.until) = (sequences[0], sequences.last?.advanced(by: 1))
@@ -119,15 +111,6 @@ package struct ExportRun: Sendable {
         request.filter.reach = reach
         request.check = missing.nextCheck(asOf: pastEnd)
         return request
-    }
-
-    /// The leader runs an older release: continues with plain rows. False if these will not do.
-    package mutating func fallBack() -> Bool {
-        guard isCounted, revisions != .history, !includesRemoved, case .scanning = stage else {
-            return false
-        }
-        isCounted = false
-        return true
     }
 
     // MARK: Taking
@@ -142,13 +125,7 @@ package struct ExportRun: Sendable {
         until = end
         horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
         missing.formUnion(MissingEvents(slice, filter, asOf: pastEnd))
-        var response = ExportSlice()
-        if isCounted {
-            guard let decoded = ExportSlice(slice) else { return nil }
-            response = decoded
-        } else {
-            response.rows = slice.rows
-        }
+        guard let response = ExportSlice(slice) else { return nil }
         if case .fetching = stage {
             leftOutByFetch.add(response, slice.head)
             fetch(from: slice.head.next)

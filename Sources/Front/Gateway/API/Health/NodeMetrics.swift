@@ -39,7 +39,6 @@ enum NodeMetrics {
         }
     }
 
-    /// Older nodes do not report it, and get no samples.
     private static func appendSigning(to text: inout NodeText) {
         func gauge(_ name: String, _ help: String, _ value: (SigningStatus) -> UInt32) {
             text.exposition.metric(name, "gauge", help)

@@ -119,13 +119,10 @@ package struct Replay: GatewayReader {
         case .sliceWhileDrained(let slice):
             guard reauthorize(context, state, &actions) else { return }
             take(slice, isDrained: true, context, state, &actions)
-        case .querySent, .page, .fetched, .computed, .receipt: break
+        case .querySent, .fetched, .computed, .receipt: break
         case .sliceFailed: retry(or: Refusal(.notReady), context, &actions)
         case .sliceRefused(let refusal): fail(refusal, &actions)
-        case .sliceUnsupported:
-            if cursor.fallBack() { return ask(&actions) }
-            let parameters = cursor.range.fields == .all ? [] : ["fields"]
-            fail(.olderNode(context, parameters: parameters), &actions)
+        case .sliceUnsupported: fail(.olderNode(context), &actions)
         case .tick:
             if reauthorize(context, state, &actions) {
                 keepAlive(context.time.now, state, &actions)

@@ -64,8 +64,7 @@ struct ReplayCursor: Sendable {
 
     var heldBytes: Int { export?.heldBytes ?? 0 }
 
-    /// The removed revisions that an export has skipped; nil for other replays, and if the nodes
-    /// could not count.
+    /// The removed revisions that an export has skipped; nil for other replays.
     var leftOut: LeftOut? { export?.leftOut }
 
     /// Builds the request for the next slice of the log. `reach` limits which events an export
@@ -134,8 +133,4 @@ struct ReplayCursor: Sendable {
         range.from = next
         range.waits = next >= logEnd
     }
-
-    /// Tries to switch an export to plain row queries, for a leader that runs an older release.
-    /// Returns false if that is not possible.
-    mutating func fallBack() -> Bool { export?.fallBack() ?? false }
 }

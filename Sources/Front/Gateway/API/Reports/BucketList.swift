@@ -21,11 +21,9 @@ enum BucketList {
         return keys.sorted()
     }
 
-    /// Refuses as soon as it is certain that there will be too many buckets or cells. Hours and days
-    /// without newer parameters have never had a limit.
+    /// Refuses as soon as it is certain that there will be too many buckets or cells.
     static func validateSize(of aggregate: Aggregate, _ request: CountRequest) throws(Refusal) {
-        guard let unit = request.grouping.buckets?.unit, !request.newerBucketParameters.isEmpty
-        else { return }
+        guard let unit = request.grouping.buckets?.unit, request.limitsBuckets else { return }
         // A lower bound, but for the few dates that zones have skipped.
         let spanned: Int =
             emptySpan(aggregate, request).map { ($0.upperBound - $0.lowerBound) / unit.seconds - 2 }

@@ -78,22 +78,9 @@ struct CountRequest {
         return request
     }
 
-    /// The parameters for buckets that came with `PeerVersion.v6`.
-    var newerBucketParameters: [String] {
-        var names: [String] = []
-        if let unit = grouping.buckets?.unit, unit != .hour, unit != .day {
-            names.append("every=\(unit)")
-        }
-        if grouping.hasCells { names.append(ParameterName.valueBuckets.text) }
-        if hasEmptyBuckets { names.append(ParameterName.emptyBuckets.text) }
-        return names
-    }
-
-    /// All parameters that need nodes of `PeerVersion.v6`.
-    var newerParameters: [String] {
-        switch order {
-        case .count, .running, .seconds, .longest, .average: newerBucketParameters
-        case .failed, .median, .p95, .last: newerBucketParameters + ["sort.by=\(order.rawValue)"]
-        }
+    /// Whether the limits on buckets and cells apply. Plain counts by hour or day have none.
+    var limitsBuckets: Bool {
+        guard let unit = grouping.buckets?.unit else { return false }
+        return unit != .hour && unit != .day || grouping.hasCells || hasEmptyBuckets
     }
 }

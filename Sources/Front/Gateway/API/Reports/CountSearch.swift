@@ -12,10 +12,6 @@ struct CountSearch: SliceReport {
     private(set) var isOver: Bool = false
     /// Why it is over without a result.
     private(set) var refusal: Refusal?
-    /// The leader speaks protocol 5, and is asked for the form `sums`.
-    private var asksForSums: Bool = false
-    /// A stretch whose durations are too long for that form's sum: it is read in smaller slices.
-    private var narrowed: (until: Sequence, matchLimit: UInt32)?
 
     init(_ request: CountRequest) {
         self.request = request
@@ -23,7 +19,6 @@ struct CountSearch: SliceReport {
     }
 
     var heldBytes: Int { aggregate.heldBytes }
-    var newerParameters: [String] { request.newerParameters }
 
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         try CountsResponse(self).response(
@@ -36,10 +31,9 @@ struct CountSearch: SliceReport {
         var filter: EventFilter = filter
         filter.newestBefore = end ?? .greatest
         var slice = SliceRequest(
-            from: next, until: end, form: asksForSums ? .sums : .aggregate,
+            from: next, until: end, form: .aggregate,
             byteLimit: GatewayLimits.factBytes, filter: filter)
-        if !asksForSums { slice.grouping = request.grouping }
-        if let narrowed, next < narrowed.until { slice.matchLimit = narrowed.matchLimit }
+        slice.grouping = request.grouping
         return slice
     }
 
@@ -49,7 +43,7 @@ struct CountSearch: SliceReport {
         self.end = end
         guard slice.matchCount <= .max - aggregate.runCount else { return stop() }
         do throws(Refusal) {
-            guard try add(slice) else { return }
+            if !slice.isGap { try add(slice) }
             try BucketList.validateSize(of: aggregate, request)
         } catch {
             refusal = error
@@ -59,29 +53,10 @@ struct CountSearch: SliceReport {
         isOver = next >= end
     }
 
-    /// False if the slice has to be read again.
-    private mutating func add(_ slice: Slice) throws(Refusal) -> Bool {
-        guard !slice.isGap else { return true }
-        let malformed = Refusal(.applicationCrash, "A node sent malformed counts.")
-        guard asksForSums else {
-            do { try aggregate.merge(slice.rows.span) } catch { throw malformed }
-            return true
+    private mutating func add(_ slice: Slice) throws(Refusal) {
+        do { try aggregate.merge(slice.rows.span) } catch {
+            throw Refusal(.applicationCrash, "A node sent malformed counts.")
         }
-        guard let sums = try? EventSums(slice.rows.span) else { throw malformed }
-        guard sums.total.count <= sums.total.exactCount else {
-            narrowed = (slice.head.next, UInt32(clamping: sums.total.exactCount))
-            return false
-        }
-        guard aggregate.merge(sums) else { throw malformed }
-        return true
-    }
-
-    /// Begins again in the form `sums`. False if that was tried, or cannot answer the request.
-    mutating func fallBack() -> Bool {
-        guard !asksForSums, request.newerParameters.isEmpty else { return false }
-        (asksForSums, next) = (true, .zero)
-        aggregate = Aggregate(request.grouping)
-        return true
     }
 
     /// Answers with what was added up so far.

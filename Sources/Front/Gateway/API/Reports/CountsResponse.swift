@@ -112,7 +112,7 @@ struct CountsResponse {
             } else {
                 "Counted."
             }
-        var data = SumJSON.json(0, of: aggregate.total(), isBasic: aggregate.isBasic)
+        var data = SumJSON.json(0, of: aggregate.total())
         if !listed.isEmpty { data += valueLists }
         data += [
             "buckets": buckets(keys, groups: aggregate.buckets),
@@ -147,7 +147,7 @@ struct CountsResponse {
 
     private func json(value: ArraySlice<UInt8>, group: Int) -> JSONObject {
         var row: JSONObject = ["value": String(decoding: value, as: UTF8.self)]
-        row += SumJSON.json(group, of: aggregate.table, isBasic: aggregate.isBasic)
+        row += SumJSON.json(group, of: aggregate.table)
         if let own = cells[group] {
             let keys = request.hasEmptyBuckets ? keys : own.keys.sorted()
             row.add("buckets", buckets(keys, groups: own))
@@ -163,11 +163,11 @@ struct CountsResponse {
         let isTerse: Bool = keys.count > GatewayLimits.countBuckets
         return keys.map { key in
             var row: JSONObject = ["time": buckets.label(of: key)]
-            if isTerse || aggregate.isBasic {
+            if isTerse {
                 let count: UInt32 = groups[key].map { aggregate.table[$0].count } ?? 0
                 row.add("count", count)
             } else {
-                row += SumJSON.json(groups[key], of: aggregate.table, isBasic: false)
+                row += SumJSON.json(groups[key], of: aggregate.table)
             }
             if !isTerse, let range = buckets.range(of: key) {
                 row += ["start": range.lowerBound, "end": range.upperBound]

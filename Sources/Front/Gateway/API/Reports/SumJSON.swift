@@ -18,8 +18,8 @@ enum SumJSON {
         ]
     }
 
-    /// Without a group it is an empty sum. `isBasic`: only what the form `sums` has.
-    static func json(_ group: Int?, of table: SumTable, isBasic: Bool) -> JSONObject {
+    /// Without a group it is an empty sum.
+    static func json(_ group: Int?, of table: SumTable) -> JSONObject {
         let sum: RunSum = group.map { table[$0] } ?? RunSum()
         func percentile(_ percent: Int) -> RawJSON? {
             guard let group, let duration = table.percentile(percent, of: group) else { return nil }
@@ -28,17 +28,13 @@ enum SumJSON {
             return seconds(UInt128(duration), decimals: isFine ? 6 : 3)
         }
         let hasFinished = sum.finished > 0
-        var object: JSONObject = [
+        return [
             "count": sum.count, "running": sum.running, "seconds": seconds(sum.microseconds),
             "longest_seconds": hasFinished ? seconds(UInt128(sum.longest)) : nil,
             "longest_sequence": hasFinished ? sum.longestAt.value : nil,
-        ]
-        guard !isBasic else { return object }
-        object += [
             "failed": sum.failed, "median_seconds": percentile(50), "p95_seconds": percentile(95),
             "first_start_time": sum.starts?.lowerBound, "last_start_time": sum.starts?.upperBound,
         ]
-        return object
     }
 
     /// Further decimal places are cut off.

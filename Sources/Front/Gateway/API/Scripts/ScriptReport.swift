@@ -58,7 +58,6 @@ struct ScriptReport<View: ScriptView>: SliceReport {
 
     var isOver: Bool { reader.failure != nil || lookup?.isOver == true }
 
-    var newerParameters: [String] { ["the run histories of scripts"] }
     var skipsDamage: Bool { true }
     var heldBytes: Int { reader.heldBytes + (lookup?.heldBytes ?? 0) }
 

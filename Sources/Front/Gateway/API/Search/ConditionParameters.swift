@@ -125,7 +125,11 @@ extension EventFilter {
             bytes += [0, UInt8(number)]
             bytes.append(counted: value)
         }
-        guard spoken > .v3 else { return bytes }
+        let isPlain =
+            values.isEmpty && recordedSince == nil && recordedUntil == nil && longerThan == nil
+            && shorterThan == nil && query == nil && !wantsRemovals
+            && search?.wordEnds.isEmpty != false
+        guard !isPlain else { return bytes }
         for number in [
             (recordedSince ?? .absent).microseconds, (recordedUntil ?? .absent).microseconds,
             Int64(clamping: longerThan ?? .max), Int64(clamping: shorterThan ?? .max),

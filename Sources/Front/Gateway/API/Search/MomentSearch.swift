@@ -43,10 +43,6 @@ struct MomentSearch<Reader: RewindableReader>: BufferedReader {
         return [.carryOut(.readLog(reader))]
     }
 
-    func fallBack(_ context: ReaderContext) throws(Refusal) {
-        throw .olderNode(context, parameters: ["as_of"])
-    }
-
     /// Asks for the first record after a time. A sequence needs only the log's end, which the reply
     /// to an empty slice has too.
     private var question: SliceRequest {

@@ -33,8 +33,6 @@ package struct SearchRun: Sendable {
     private enum Way {
         case bySequence(SequenceSearch)
         case byStart(StartTimeSearch)
-        /// The leader runs the last release.
-        case older(PageSearch)
         /// Its state is in `report`.
         case report
     }
@@ -118,7 +116,6 @@ package struct SearchRun: Sendable {
         case .report: report?.isOver ?? true
         case .bySequence(let search): search.isOver
         case .byStart(let search): search.isOver
-        case .older(let scan): scan.isOver
         }
     }
 
@@ -134,7 +131,6 @@ package struct SearchRun: Sendable {
         switch way {
         case .bySequence(let search): search.rowBytes
         case .byStart(let search): search.heldBytes
-        case .older(let scan): scan.heldBytes
         case .report: reportBytes
         }
     }
@@ -145,7 +141,6 @@ package struct SearchRun: Sendable {
         switch way {
         case .bySequence(let search): return slice(search.next(filter))
         case .byStart(let search): return slice(search.next(filter))
-        case .older(let scan): return .page(scan.nextPage)
         case .report:
             guard let report else { preconditionFailure("a report without its state") }
             var question = report.question(filter)
@@ -185,7 +180,6 @@ package struct SearchRun: Sendable {
             search.take(slice, end: end)
             way = .byStart(search)
         case .report: report?.take(slice, end: end)
-        case .older: preconditionFailure("a slice of a node that knows none")
         }
         return true
     }
@@ -206,7 +200,6 @@ package struct SearchRun: Sendable {
             switch way {
             case .bySequence(let search): search.finish()
             case .byStart(let search): search.finish()
-            case .older(var scan): scan.finish()
             case .report: preconditionFailure("a report has no rows")
             }
         if !result.isComplete, let next = result.next {
@@ -255,7 +248,6 @@ extension SearchRun: BufferedReader {
         case .slice(let slice):
             guard take(slice) else { throw Self.foreignCursor }
             end(by: context.time.now)
-        case .page(let head, let lines): guard take(head, lines) else { throw Self.foreignCursor }
         default: if let response = try outcome?.get() { return [.respond(response)] }
         }
         guard isOver else { return [.ask(known.map { .after($0) } ?? .linearizable, question)] }
@@ -277,38 +269,5 @@ extension SearchRun: BufferedReader {
         }
         // Freeing many small arrays takes long too.
         report = nil
-    }
-}
-
-// Goes with the last nodes that know no slices.
-extension SearchRun {
-    package mutating func fallBack(_ context: ReaderContext) throws(Refusal) {
-        guard fallBack() else {
-            throw .olderNode(context, parameters: report?.newerParameters ?? [])
-        }
-    }
-
-    /// The leader knows no slices: begins anew in its words. False when it has none for this search.
-    package mutating func fallBack() -> Bool {
-        if filter.spoken < .v6, report?.fallBack() == true { return true }
-        guard report == nil, request.revisions == .newest, filter.spoken < .v5,
-            from?.goesDown(binding) != true
-        else {
-            return false
-        }
-        way = .older(PageSearch(filter, request, from: from, binding: binding))
-        (end, logEnd) = (nil, nil)
-        return true
-    }
-
-    /// Takes the answer of such a node.
-    package mutating func take(_ head: RowsHead, _ lines: [UInt8]) -> Bool {
-        guard case .older(var scan) = way else {
-            preconditionFailure("a page of a node that knows slices")
-        }
-        let isItsLog = scan.take(head, lines)
-        end = scan.known
-        way = .older(scan)
-        return isItsLog
     }
 }

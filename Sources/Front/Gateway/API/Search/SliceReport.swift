@@ -21,18 +21,12 @@ protocol SliceReport: Sendable {
     /// Its time is over: it responds with what it has, and says so.
     mutating func stop()
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response
-    /// Begins again in the words of an older node. False if it has none.
-    mutating func fallBack() -> Bool
-    /// The requested parameters that older nodes do not support; empty if none can be named.
-    var newerParameters: [String] { get }
 }
 
 extension SliceReport {
     var heldBytes: Int { 0 }
     var skipsDamage: Bool { false }
     var auditDetails: [UInt8]? { nil }
-    var newerParameters: [String] { [] }
     func reportsMissing(in question: SliceRequest) -> Bool { false }
     mutating func stop() {}
-    mutating func fallBack() -> Bool { false }
 }
