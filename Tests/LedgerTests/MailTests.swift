@@ -146,19 +146,11 @@ import Testing
         #expect(try Self.again(ledger).directory == ledger.directory)
     }
 
-    @Test
-    func `what rules of version 3 know of mail is in the log, and older rules get it as before`()
-        throws
-    {
+    @Test func `slow, unanswered and refused mail is in the log`() throws {
         let reports: [MailReport] = [
             .slow(1), .unanswered(1, attempt: 1, reason: "no answer"),
             .refused(2, attempt: 1, reason: "rejected"),
         ]
-        #expect(
-            reports.compactMap(\.older) == [
-                .overdue(1), .failed(1, attempt: 1, reason: "no answer"),
-                .failed(2, attempt: 1, reason: "rejected"),
-            ])
         var (ledger, log) = try Self.begin()
         try ledger.apply(log.events([("a", "error", 1)]))
         try ledger.apply(Self.reports(reports, &log))

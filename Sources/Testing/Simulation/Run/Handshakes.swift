@@ -108,7 +108,7 @@ extension Simulation {
         Handshake(
             role: .node, clusterID: cluster, node: node.id, incarnation: disk,
             versions: Self.versions(isOld: isOld ?? node.isOld), claim: claim
-        ).under(node.process?.replica.rules ?? .v1)
+        ).under(node.process?.replica.rules ?? .minimum)
     }
 
     /// Who connects hears which disk the other one has.
