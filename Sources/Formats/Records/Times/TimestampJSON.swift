@@ -1,4 +1,4 @@
-package import JSON
+import JSON
 
 /// A timestamp in JSON is a string in the form of RFC 3339.
 extension Timestamp: JSONValue {
