@@ -28,31 +28,34 @@ func settings(of name: String) -> [SwiftSetting] {
 /// For vector code, which is slower than the plain kind unless it is optimized.
 let alwaysOptimized: [CSetting] = [.unsafeFlags(["-O2"])]
 
-/// The folders of `Sources`. `Server`, the targets of commands and `daybook` stand beside them.
+/// The folders that hold the targets.
 let groups: [String: [String]] = [
-    "System": [
-        "CChecksum", "CCommit", "CCurl", "CLinux", "COpenSSL", "CSearch", "CZlib",
-        "CZstd", "Linux",
+    "Sources/Store": [
+        "ClusterClient", "Compaction", "Consensus", "Gateway", "Ledger", "Maintenance", "PeerWire",
+        "Reading", "Records", "Replica", "RevisionTables", "SegmentLog", "Server",
     ],
-    "Formats": [
-        "Bytes", "Compression", "Crypto", "EventFiles", "FileMakerLogs", "HTTPWire",
-        "ImportSuggestions", "JSON", "Queries", "Records", "Tar", "Times", "Transparency",
+    "Sources/Features": [
+        "CConsole", "Columns", "Delivery", "EventFiles", "ExportFormat", "ExportVerification",
+        "FileMakerLogs", "ImportSuggestions", "Monitoring", "Queries", "Transparency", "TreeFiles",
     ],
-    "Storage": [
-        "Columns", "Compaction", "Maintenance", "RevisionTables", "SegmentInspection", "SegmentLog",
-        "TreeFiles",
+    "Sources/Operations": [
+        "Diagnosis", "Enrolment", "Restoration", "SegmentInspection", "StoreCommands", "Tar",
     ],
-    "Cluster": ["Consensus", "Ledger", "PeerWire", "Reading", "Replica", "Restoration"],
-    "Front": [
-        "CConsole", "ClusterClient", "Delivery", "Diagnosis", "Enrolment", "ExportFormat",
-        "ExportVerification", "Gateway", "Monitoring",
+    "Sources/Commands": [
+        "ClientCommands", "CommandLine", "daybook",
     ],
-    "Testing": ["BugZoo", "ModelCheck", "Sampling", "Simulation"],
+    "Sources/Base": [
+        "BugZoo", "Bytes", "CChecksum", "CCommit", "CCurl", "CLinux", "Compression", "COpenSSL",
+        "Crypto", "CSearch", "CZlib", "CZstd", "HTTPWire", "JSON", "Linux", "Times",
+    ],
+    "Tests/Support": [
+        "ModelCheck", "Sampling", "Simulation",
+    ],
 ]
 
 func folder(of name: String) -> String {
-    let group: String? = groups.first { $0.value.contains(name) }?.key
-    return group.map { "Sources/\($0)/\(name)" } ?? "Sources/\(name)"
+    let group: String = groups.first { $0.value.contains(name) }?.key ?? "Sources"
+    return "\(group)/\(name)"
 }
 
 func module(_ name: String, imports: [String] = []) -> Target {
@@ -260,7 +263,7 @@ let package = Package(
 
         // Programs.
         program(
-            "daybook",
+            "daybook", path: folder(of: "daybook"),
             imports: [
                 "Bytes", "ClientCommands", "Columns", "CommandLine", "Consensus", "Crypto",
                 "Delivery", "Diagnosis", "Enrolment", "EventFiles", "Gateway", "HTTPWire", "JSON",

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Shows that each planted bug is found: tools/simulate --zoo [--search] [--only NAME]...
 
-Runs the stored seed of every bug of Sources/Testing/BugZoo/PlantedBug.swift: it must fail with the bug and
+Runs the stored seed of every bug of Sources/Base/BugZoo/PlantedBug.swift: it must fail with the bug and
 hold without it. A stored seed that shows nothing any more (the simulator was changed) is replaced
 for this run by the first of a bounded search. The last line is `N planted bugs, N found`; ends with 0
 when all are found.
@@ -29,7 +29,7 @@ import sys
 import tempfile
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-LIST = os.path.join(ROOT, "Sources", "Testing", "BugZoo", "PlantedBug.swift")
+LIST = os.path.join(ROOT, "Sources", "Base", "BugZoo", "PlantedBug.swift")
 PAGE = os.path.join(ROOT, "docs", "internals", "bug-zoo.md")
 TABLE = os.path.join(ROOT, "Tests", "zoo", "bug-seeds.txt")
 HEAD = """\
@@ -263,7 +263,7 @@ def main():
     bugs = planted_bugs()
     unknown = set(options.only) - {bug.name for bug in bugs}
     if unknown:
-        parser.error(f"no bug is called {', '.join(sorted(unknown))}; Sources/Testing/BugZoo/PlantedBug."
+        parser.error(f"no bug is called {', '.join(sorted(unknown))}; Sources/Base/BugZoo/PlantedBug."
                      "swift has them all")
     stored = stored_findings()
     bugs = [bug for bug in bugs if bug.name not in found_elsewhere() or bug.name in options.only]

@@ -4,7 +4,7 @@
     tools/filemaker_clipboard.py [--check]
 
 The scripts are read from docs/reference/filemaker-scripts.txt, and the table from filemaker-scripts.md.
-The files go into Sources/Front/CConsole/files. Claris does not document the format, and FileMaker is reported
+The files go into Sources/Features/CConsole/files. Claris does not document the format, and FileMaker is reported
 to drop unexpected parts without a message. So ids, names, order and indentation follow public examples
 (docs/reference/tested-with.md names them), and a step or option that is not known here is an error.
 """
@@ -23,7 +23,7 @@ sys.path.insert(0, str(ROOT / "Tests" / "cluster"))
 from support import filemaker_guide
 from support.filemaker_guide import STRING, Step
 
-FILES = ROOT / "Sources" / "Front" / "CConsole" / "files"
+FILES = ROOT / "Sources" / "Features" / "CConsole" / "files"
 TABLE = "DaybookWaiting"
 EXAMPLE_URL = "https://audit.example:7400/api/v1/"
 TOKEN_TEXT = "PASTE-TOKEN-HERE"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes Sources/Formats/Records/Text/FoldingTables.swift from the Unicode tables of this Python.
+"""Writes Sources/Store/Records/Text/FoldingTables.swift from the Unicode tables of this Python.
 
 Texts are compared without regard to case (full case folding) and to how accents are written
 (canonical decomposition). Alert rules judge by the tables, so other ones need new rules of the log
@@ -12,7 +12,7 @@ import unicodedata
 from collections.abc import Iterable
 from pathlib import Path
 
-SWIFT = Path(__file__).resolve().parent.parent / "Sources/Formats/Records/Text/FoldingTables.swift"
+SWIFT = Path(__file__).resolve().parent.parent / "Sources/Store/Records/Text/FoldingTables.swift"
 SURROGATES = range(0xD800, 0xE000)
 # Hangul syllables, which are decomposed by arithmetic.
 SYLLABLES = range(0xAC00, 0xD7A4)

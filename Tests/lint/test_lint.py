@@ -9,7 +9,7 @@ import pytest
 from support.harness import ROOT, require
 from support.tools import run_tool
 
-CONSOLE = "Sources/Front/CConsole/files"
+CONSOLE = "Sources/Features/CConsole/files"
 # swift format opens all its files at once, and a user's shell often allows only 1,024.
 FILES_PER_RUN = 400
 # What Safari 16.2, Firefox 121 or Chrome 111 lacks, by MDN's browser-compat-data. tsc refuses newer parts of the

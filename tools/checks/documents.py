@@ -16,33 +16,33 @@ Targets = dict[str, tuple[str, str, set[str]]]
 
 LIMITS = "docs/reference/limits.md"
 LIMIT_FILES = (
-    "Sources/Formats/Records/Limits.swift",
-    "Sources/Front/Gateway/GatewayLimits.swift",
-    "Sources/Front/ClusterClient/ClusterLimits.swift",
-    "Sources/Formats/HTTPWire/HTTPLimits.swift",
+    "Sources/Store/Records/Limits.swift",
+    "Sources/Store/Gateway/GatewayLimits.swift",
+    "Sources/Store/ClusterClient/ClusterLimits.swift",
+    "Sources/Base/HTTPWire/HTTPLimits.swift",
 )
 METRICS = "docs/reference/metrics.md"
 METRICS_FILES = (
-    "Sources/Front/Gateway/API/Health/Metrics.swift",
-    "Sources/Front/Gateway/API/Health/NodeMetrics.swift",
-    "Sources/Front/Gateway/API/Health/ClusterFindings.swift",
-    "Sources/Front/Gateway/API/Health/NodeCondition.swift",
-    "Sources/Front/Gateway/API/Health/MonitorMetrics.swift",
-    "Sources/Front/Gateway/API/Cluster/CertificateRows.swift",
-    "Sources/Front/Gateway/API/Alerts/MailMetrics.swift",
-    "Sources/Front/Gateway/API/Sinks/SinkMetrics.swift",
-    "Sources/Front/Gateway/API/Proofs/WitnessEncoder.swift",
-    "Sources/Front/Gateway/API/Cluster/TopologyEncoder.swift",
-    "Sources/Front/Gateway/API/Scripts/ScriptMetrics.swift",
+    "Sources/Store/Gateway/API/Health/Metrics.swift",
+    "Sources/Store/Gateway/API/Health/NodeMetrics.swift",
+    "Sources/Store/Gateway/API/Health/ClusterFindings.swift",
+    "Sources/Store/Gateway/API/Health/NodeCondition.swift",
+    "Sources/Store/Gateway/API/Health/MonitorMetrics.swift",
+    "Sources/Store/Gateway/API/Cluster/CertificateRows.swift",
+    "Sources/Store/Gateway/API/Features/Alerts/MailMetrics.swift",
+    "Sources/Store/Gateway/API/Features/Sinks/SinkMetrics.swift",
+    "Sources/Store/Gateway/API/Features/Proofs/WitnessEncoder.swift",
+    "Sources/Store/Gateway/API/Cluster/TopologyEncoder.swift",
+    "Sources/Store/Gateway/API/Features/Scripts/ScriptMetrics.swift",
 )
 # Files that list names without their prefix, each before its help text.
 PREFIXED_METRICS = {
-    "Sources/StoreCommands/Backup/BackupMetrics.swift": "daybook_backup_",
-    "Sources/Front/Gateway/API/Scripts/ScriptMetrics.swift": "daybook_script_",
+    "Sources/Operations/StoreCommands/Backup/BackupMetrics.swift": "daybook_backup_",
+    "Sources/Store/Gateway/API/Features/Scripts/ScriptMetrics.swift": "daybook_script_",
 }
 MONITORING = "cluster/monitoring/"
 FLAGS = ("docs/reference/cli.md", "docs/reference/configuration.md")
-COMMANDS = ("Sources/ClientCommands/", "Sources/CommandLine/", "Sources/StoreCommands/", "Sources/daybook/")
+COMMANDS = ("Sources/Commands/ClientCommands/", "Sources/Commands/CommandLine/", "Sources/Operations/StoreCommands/", "Sources/Commands/daybook/")
 ARCHITECTURE = "docs/ARCHITECTURE.md"
 
 

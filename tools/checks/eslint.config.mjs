@@ -1,4 +1,4 @@
-// For ESLint 9 or later: eslint --config tools/checks/eslint.config.mjs Sources/Front/CConsole/files
+// For ESLint 9 or later: eslint --config tools/checks/eslint.config.mjs Sources/Features/CConsole/files
 
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";

@@ -23,10 +23,10 @@ class Registry:
 
 
 REGISTRIES = (
-    Registry("Route", ("Sources/Front/Gateway/API/",), "all", "API.swift"),
+    Registry("Route", ("Sources/Store/Gateway/API/",), "all", "API.swift"),
     Registry(
         "Command",
-        ("Sources/daybook/", "Sources/ClientCommands/", "Sources/StoreCommands/"),
+        ("Sources/Commands/daybook/", "Sources/Commands/ClientCommands/", "Sources/Operations/StoreCommands/"),
         "commands",
         "CommandLine/CommandTable.swift",
     ),

@@ -106,7 +106,7 @@ enum Invocation {
 
         simulate --hours 2 --from 100000 --json > a.json; simulate --merge a.json b.json
 
-        Sources/Testing/BugZoo/PlantedBug.swift lists the bugs that can be planted.
+        Sources/Base/BugZoo/PlantedBug.swift lists the bugs that can be planted.
         A wrong command line ends with 2.
         """
 

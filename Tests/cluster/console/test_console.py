@@ -26,7 +26,7 @@ def ana(cluster, scratch):
 
 def test_the_page_names_all_its_modules():
     """The page names all its modules, so that they load side by side."""
-    files = Path(ROOT, "Sources", "Front", "CConsole", "files")
+    files = Path(ROOT, "Sources", "Features", "CConsole", "files")
     named = set(re.findall(r'"BUILD/([\w-]+\.js)"', (files / "index.html").read_text()))
     assert named == {path.name for path in files.glob("*.js")}
 

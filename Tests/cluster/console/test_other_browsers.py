@@ -19,7 +19,7 @@ from support.wire import event
 
 pytestmark = pytest.mark.long_only
 
-FILES = Path(ROOT, "Sources", "Front", "CConsole", "files")
+FILES = Path(ROOT, "Sources", "Features", "CConsole", "files")
 DIALOG_CALL = re.compile(r"(?<!function )\b(\w+Dialog|agreed|inform|showModal)\(")
 # The calls that the probe does not see, each by its file and a part of its line.
 UNSEEN = {

@@ -78,7 +78,7 @@ def test_a_program_is_not_packed_as_another_commit(scratch, command, reason):
 
 
 def linked_commit(scratch, *objects):
-    module = Path(ROOT, "Sources", "System", "CCommit")
+    module = Path(ROOT, "Sources", "Base", "CCommit")
     (scratch / "main.c").write_text(PRINT_COMMIT, encoding="utf-8")
     sources = (scratch / "main.c", module / "commit.c")
     output(require("clang"), "-I", module / "include", *sources, *objects, "-o", scratch / "main")

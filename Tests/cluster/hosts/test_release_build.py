@@ -14,7 +14,7 @@ def test_the_release_needs_no_swift_library():
 
 
 def test_the_release_has_no_planted_bugs():
-    assert "plantedInProcess" in Path(ROOT, "Sources/Testing/BugZoo/PlantedBugs.swift").read_text()
+    assert "plantedInProcess" in Path(ROOT, "Sources/Base/BugZoo/PlantedBugs.swift").read_text()
     symbols = output("nm", BINARY).splitlines()
     assert any("7Replica" in symbol for symbol in symbols), "the program has no symbols to search"
     assert [symbol for symbol in symbols if "plantedInProcess" in symbol] == []

@@ -65,7 +65,7 @@ def test_the_xml_reads_back_as_the_scripts_of_the_guide_word_for_word(scratch):
     assert sorted(pasted) == sorted(blocks)
     for name, text in blocks.items():
         assert pasted[name] == words(text), name
-    named = Path(ROOT, "Sources/Front/CConsole/files/connect.js").read_text("utf-8")
+    named = Path(ROOT, "Sources/Features/CConsole/files/connect.js").read_text("utf-8")
     for name in re.findall(r'code\("(Daybook [^"]+)"\)', named):
         assert name in pasted, f"the console's instructions name {name}"
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from support.harness import ROOT, require
 
-SOURCE = Path(ROOT, "Sources", "System", "CChecksum")
+SOURCE = Path(ROOT, "Sources", "Base", "CChecksum")
 
 
 def test_the_instructions_are_used_and_agree_with_the_table(scratch):
