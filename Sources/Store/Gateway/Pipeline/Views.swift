@@ -86,11 +86,10 @@ package struct Views: Sendable, Equatable {
         if requested.session != .none, let session = credential.session {
             hasToken = true
             JSONWriter.appendRaw(",\"session\":", to: &bytes)
-            bytes +=
-                SessionJSON.json(
-                    session, text: credential.text, application: credential.application,
-                    isFull: requested.session == .full, state
-                ).jsonBytes
+            SessionJSON.json(
+                session, text: credential.text, application: credential.application,
+                isFull: requested.session == .full, state
+            ).appendJSON(to: &bytes)
         }
         guard requested.application != .none,
             let row = state.directory?.application(credential.application)
@@ -100,6 +99,6 @@ package struct Views: Sendable, Equatable {
             "id": row.number, "slug": row.slug, "name": row.name,
             "permissions": requested.application == .full ? credential.authority.permissions : nil,
         ]
-        bytes += application.jsonBytes
+        application.appendJSON(to: &bytes)
     }
 }

@@ -52,7 +52,6 @@ final class SinkProcess {
         if let time = status.currentAt(madeAt: clock(at: madeAt)) {
             scheduler.heardAt = max(scheduler.heardAt, time)
         }
-        scheduler.rules = max(scheduler.rules, status.rules.version)
         if status.serves { adoptDirectory(of: status.node) }
     }
 
