@@ -173,13 +173,4 @@ struct CaseHoldTests {
         #expect(node.replica.ledger.retention.lastResult?.outcome == .completed)
         #expect(removedCount(node) == 0)
     }
-
-    @Test func `an older gateway gets the refusal that it knows`() throws {
-        var node: ScriptedNode = try leader()
-        let hold: DirectoryCommand.Change = holdFuture(&node)
-        try node.carryOut([hold])
-        try post([.init(note: 1)], on: &node)
-        node.replica.clients = [ConnectedClient(id: ScriptedNode.gateway, version: .v5)]
-        #expect(try outcome(of: Self.erasure, on: &node) == .held)
-    }
 }

@@ -72,8 +72,7 @@ struct InstallingTests {
         for _ in 0..<20 {
             try peer.write()
             peer.acknowledge()
-            guard let part = peer.replica.archive.compacting.parts.first,
-                let stage = part.stage(under: peer.replica.rules)
+            guard let part = peer.replica.archive.compacting.parts.first, let stage = part.stage
             else {
                 continue
             }
