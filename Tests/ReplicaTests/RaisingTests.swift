@@ -77,10 +77,11 @@ struct RaisingTests {
     }
 
     @Test(arguments: oldRules)
-    func `a follower's background work waits for the raise`(rules: LogRules) throws {
+    func `a follower keeps a tree if its rules have one`(rules: LogRules) throws {
         var node = try ScriptedNode(members: 3, rules: rules)
         try node.follow(.noOperation)
-        #expect(node.replica.tree.report == nil)
+        // Without its tree, a node would take over a forged archive.
+        #expect((node.replica.tree.report != nil) == (rules >= .v3))
         #expect(node.replica.nextDeadline() > node.now, "it does not spin")
         try node.followRaise()
         #expect(node.replica.tree.report != nil)
@@ -115,6 +116,24 @@ struct RaisingTests {
         try node.followRaise()
         let step = try #require(node.replica.ledger.retention.open)
         #expect(CompactionRules(step, node.replica.ledger)?.keepsStops == (rules >= .v6))
+    }
+
+    @Test func `a compaction by age completes after a long stop, and blames no clock`() throws {
+        var stopped = try ScriptedNode(members: 3, rules: .v7)
+        let seal = ControlPayload.seal(Seal(stateTable: .zero, voters: []))
+        try stopped.followEvent("old")
+        try stopped.follow(seal)
+        try stopped.followCommand(
+            .compact(CompactionOrder(policy: .newerThan, keptMicroseconds: 1, sealsFirst: false)))
+        try stopped.follow(seal)
+        let run = try #require(stopped.replica.ledger.retention.run)
+        let step = Records.Compaction(next: run, stopped.replica.log, now: stopped.now)
+        try stopped.follow(.compact(try #require(step)))
+        try #require(stopped.replica.ledger.retention.open != nil)
+        stopped.pass(3_600_000)
+        let node = try stopped.restartedAsLeader()
+        #expect(node.replica.ledger.retention.lastResult?.outcome == .completed)
+        #expect(node.replica.archive.compacting.withheld == nil)
     }
 
     enum ErasureStage: CaseIterable, Comparable {
@@ -251,9 +270,13 @@ extension ScriptedNode {
     }
 
     fileprivate mutating func followChange(_ change: DirectoryChange) throws {
+        try followCommand(.directory(change))
+    }
+
+    fileprivate mutating func followCommand(_ change: DirectoryCommand.Change) throws {
         let request = Identifier(high: 1, low: replica.catalogue.lastIndex.value)
         var command: [UInt8] = []
-        DirectoryCommand(request: request, author: Self.administrator, change: .directory(change))
+        DirectoryCommand(request: request, author: Self.administrator, change: change)
             .append(to: &command)
         let record = FiledRecord("users/update", subject: "", writtenBy: "test").stored
         try follow(.directory, record: try #require(record), rest: command)

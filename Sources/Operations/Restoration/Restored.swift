@@ -116,6 +116,8 @@ package struct Restored: Equatable, Sendable {
         package let expiredEvents: UInt64
         /// The destinations of regular backups, which the new cluster does not know.
         package let backupDestinations: [String]
+        /// Whether the source has the permissions of release 0.1.0, which the new cluster's rules change.
+        package let changesPermissions: Bool
 
         /// Whether the log has secrets under the target key.
         package var needsTargetKey: Bool {
@@ -128,6 +130,7 @@ package struct Restored: Equatable, Sendable {
         ) {
             self.expiredEvents = expiredEvents
             let directory: Directory = ledger.directory
+            changesPermissions = !directory.knowsOwners
             droppedWatches = ledger.watchCount
             suspendedPolicy = ledger.retentionSetting?.setting.order.policyText
             self.compacted = compacted

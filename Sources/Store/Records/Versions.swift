@@ -71,6 +71,10 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         }
     }
 
+    /// A store has the files of the tree over its events.
+    package var hasTree: Bool { self >= .v3 }
+    /// A store may have compressed segments and column files.
+    package var hasCompactFiles: Bool { self >= .v4 }
     /// A compaction run can be stopped, and the log records its end with what it removed.
     package var recordsRunEnds: Bool { self >= .v8 }
     /// While the log's time is ahead, the leader records its clock, and durations go by that.

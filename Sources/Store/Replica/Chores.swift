@@ -77,14 +77,14 @@ extension Replica {
     }
 
     private mutating func maintainArchive(_ turn: inout Turn) {
-        let isWhole = archive.isSettled && log.replaced.isEmpty && !log.awaitsRaise
+        let isWhole = archive.isSettled && log.replaced.isEmpty
         // A transfer that waits for room may get it from this.
         if isWhole || archive.mayCompressWhileShort(log) {
             archive.compression.advance(&log, &turn)
         }
         archive.compact(log, &turn)
-        if isWhole { archive.shortenIndex(log, &turn) }
-        if !archive.isSwapping, !log.awaitsRaise {
+        if isWhole, !log.awaitsRaise { archive.shortenIndex(log, &turn) }
+        if !archive.isSwapping {
             let isShort = archive.shortage(log) != nil
             archive.columns.advance(log, isShort: isShort, mayBuild: isWhole, &turn)
             administration.measurement?.advance(&archive, log, &turn)

@@ -91,7 +91,7 @@ package struct Replica {
         if log.serves { deadline = min(deadline, administration.deadline) }
         if let mail = mailing.deadline { deadline = min(deadline, mail) }
         if let expiry = leases.deadline { deadline = min(deadline, expiry) }
-        return archive.isSwapping || log.awaitsRaise ? deadline : min(deadline, tree.deadline(log))
+        return archive.isSwapping ? deadline : min(deadline, tree.deadline(log))
     }
 
     // MARK: Inputs
@@ -294,7 +294,7 @@ package struct Replica {
         runIfDue(.archive, &turn)
         runIfDue(.compactionLead, &turn)
         archive.sendFetches(log, &turn)
-        if !archive.isSwapping, !log.awaitsRaise {
+        if !archive.isSwapping {
             tree.grow(log, &turn)
             tree.proposeCheckpoint(&log, &turn)
         }

@@ -396,7 +396,10 @@ def test_the_upgraded_data_directory_verifies(store):
 def test_a_cluster_from_the_backup_has_the_rows_of_the_backup(unpacked):
     unpacked.data().rename(unpacked.directory / "lost")
     flags = ("--data", unpacked.data(), "--keep-tokens", "--json")
-    end = daybook("restore", unpacked.directory / "backup", *flags).json["parent_size"]
+    restored = daybook("restore", unpacked.directory / "backup", *flags)
+    is_first = unpacked.recording == RELEASES[0].recording
+    assert ("The permissions of release 0.1.0" in restored.output) == is_first
+    end = restored.json["parent_size"]
     unpacked.start_all()
     rows = unpacked.run("replay", "--resource", "all", token=unpacked.read("data/admin-token")).rows
     # The backup may be older than the recorded replay. Removal records are written after the start.

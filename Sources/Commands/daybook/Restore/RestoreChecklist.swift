@@ -215,6 +215,12 @@ struct RestoreChecklist {
                     + "is posted. With a new token, spooled runs need `daybook run --flush --adopt`."
             )
         }
+        if restored.losses.changesPermissions {
+            items.append(
+                "The permissions of release 0.1.0: clients and application tokens now revise only "
+                    + "their own events. Read in `daybook status` who has access to the whole "
+                    + "cluster, and see docs/reference/older-releases.md.")
+        }
         if case let mails = restored.losses.droppedMails, mails > 0 {
             let chat: String =
                 restored.losses.targets.isEmpty && restored.losses.storedTargets.isEmpty

@@ -100,11 +100,9 @@ struct CompactionLead {
             return .abandon(
                 log.ledger.rules.version.compactsAroundReaders ? .superseded : .operatorRequest)
         }
-        // For a step of `latest` that is open during an upgrade, the previous release drops stops that
-        // have to stay. The run repeats the step.
-        if open.compaction.policy == CompactionPolicy.latest.rawValue, !open.isDone,
-            open.index < log.ledger.rules.since
-        {
+        // The run repeats a step from before an upgrade. After a long stop the nodes would distrust its
+        // time, and for `latest` the previous release would drop stops that have to stay.
+        if open.compaction.isStepOfRun, !open.isDone, log.precedesUpgrade(open.index) {
             return .abandon(.superseded)
         }
         // Nothing is dropped of which any member has a good copy.

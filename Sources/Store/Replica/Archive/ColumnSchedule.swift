@@ -85,7 +85,7 @@ struct ColumnSchedule {
 
     /// nil unless files may be written now, for so many bytes of segments.
     static func recipe(forSegmentBytes byteCount: Int, _ log: ReplicatedLog) -> ColumnRecipe? {
-        guard let settings = log.settings.columns,
+        guard let settings = log.settings.columns, log.ledger.rules.version.hasCompactFiles,
             log.hasFree(2 * (log.disks.own.watermark + UInt64(byteCount)))
         else { return nil }
         return ColumnRecipe(
@@ -94,7 +94,7 @@ struct ColumnSchedule {
 
     /// Hands the next task to the maintainer, if one is due. `isShort`: other work waits for room.
     mutating func advance(_ log: ReplicatedLog, isShort: Bool, mayBuild: Bool, _ turn: inout Turn) {
-        guard log.settings.columns != nil else { return }
+        guard log.settings.columns != nil, log.ledger.rules.version.hasCompactFiles else { return }
         if manifestVersion != log.catalogue.archive.version { refresh(log.catalogue.archive) }
         if running == nil, validCount > 0, isShort || !log.hasFree(log.disks.own.watermark * 3 / 2)
         {

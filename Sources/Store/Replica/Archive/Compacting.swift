@@ -236,6 +236,8 @@ extension Archiver {
         if part.open.compaction.timeBound.microseconds != .max,
             !part.open.isDone, difference.magnitude > log.settings.clockDifferenceMicroseconds
         {
+            // The servers may have been stopped for the upgrade, and the leader repeats such a step.
+            if log.precedesUpgrade(part.open.index) { return }
             compacting.parts[0].phase = .withheld
             if let run = part.run { compacting.withheld = (run, difference) }
             let reason =

@@ -6,7 +6,7 @@ import Records
 import SegmentLog
 
 // Invariants:
-// - nothing is compressed before the applied log has rules 4
+// - it compresses nothing before the applied log has rules 4
 // - one task is with the maintainer at a time
 
 /// Decides when which archived segment is compressed, and keeps `ReplicatedLog.storedSizes`.
@@ -46,7 +46,9 @@ struct CompressionSchedule {
 
     /// Hands the next task to the maintainer, if one is due.
     mutating func advance(_ log: inout ReplicatedLog, _ turn: inout Turn) {
-        guard let uncompressedCount = log.settings.uncompressedSegments else { return }
+        guard let uncompressedCount = log.settings.uncompressedSegments,
+            log.ledger.rules.version.hasCompactFiles
+        else { return }
         if version != log.catalogue.archive.version { refresh(&log, uncompressedCount) }
         guard turn.now >= deadline else { return }
         let task: CompressionTask =

@@ -83,7 +83,7 @@ struct TreeWatch {
     }
 
     private func isBehind(_ log: ReplicatedLog) -> Bool {
-        guard !isGrowing else { return false }
+        guard !isGrowing, log.ledger.rules.version.hasTree else { return false }
         guard let report, !isWrong else { return true }
         return report.lastIndex < Self.end(log) || !comparable(report).isEmpty
     }
