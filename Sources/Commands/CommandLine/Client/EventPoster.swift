@@ -83,8 +83,10 @@ package final class EventPoster {
     ) throws {
         var sent = sent
         while !lines.isEmpty {
-            let response = try sent.take() ?? attempt(request(lines.body), notice: notice)
+            let post = request(lines.body)
+            let response = try sent.take() ?? attempt(post, notice: notice)
             if let refusal = response.refusal { throw refusal }
+            try post.validateResponse(response.head)
             let (settled, obstacle) = lines.take(response.body)
             if !settled.isEmpty { noteProgress() }
             try settle(settled, response.head)

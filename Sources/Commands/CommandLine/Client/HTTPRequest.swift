@@ -35,6 +35,7 @@ package struct HTTPRequest: Sendable {
         {
             Warnings.print("hint: " + String(decoding: text, as: UTF8.self))
         }
+        try requireNoneIgnored(head)
         let hasParameters: Bool = target.contains("?") || !body.isEmpty
         guard isStrict, hasParameters, !head.confirmsStrictHandling else { return }
         throw CommandFailure(
@@ -42,6 +43,22 @@ package struct HTTPRequest: Sendable {
             "the gateway may have carried out the request without some of its parameters: it runs "
                 + "an older release, or a proxy removes the header Prefer or Preference-Applied. "
                 + "Upgrade the gateway, or let the proxy pass both")
+    }
+
+    /// A lenient request is carried out without the parameters that the gateway does not know. That
+    /// is harmless only for `correct`: rows that are already there then keep their times.
+    private func requireNoneIgnored(_ head: HTTPResponseHead) throws(CommandFailure) {
+        guard let ignored = head.value("daybook-ignored-parameters") else { return }
+        let sent = target.drop { $0 != "?" }.dropFirst().split(separator: "&")
+            .map { $0.prefix { $0 != "=" } }
+        let names = ignored.split { $0 == "," || $0 == " " }
+            .filter { $0 != "correct" && sent.contains($0) }
+        guard !names.isEmpty else { return }
+        throw CommandFailure(
+            .refused,
+            "the gateway runs an older release, and has carried out the last request without "
+                + "\(names.joined(separator: " and ")), so its events may be recorded wrongly. "
+                + "Upgrade the gateway, and repeat the command")
     }
 
     package func encoded(for endpoint: Endpoint, token: String?) -> [UInt8] {
