@@ -48,12 +48,33 @@ struct LineEncodingTests {
         #expect(recording.revisionCount == 3)
     }
 
-    @Test func `an encoding that does not fit the line is refused too`() throws {
+    @Test func `bytes that the stated encoding lacks give the names and ids of earlier releases`()
+        throws
+    {
         let japanese = logs(["A、B"], writing: "、", as: [0x81, 0x41])
-        for name in ["windows-1252", "utf-16le"] {
-            #expect(refusal(japanese, name)?.problem.hasSuffix("\(name) does not fit it") == true)
-        }
+        #expect(
+            try japanese.read(options("windows-1252")).runs == logs(["A\u{FFFD}AB"]).read().runs)
         #expect(try japanese.read(options("shift_jis")).runs == logs(["A、B"]).read().runs)
+        #expect(refusal(japanese, "utf-16le")?.problem.hasSuffix("does not fit it") == true)
+    }
+
+    @Test func `the mark of UTF-8 is no part of a first line in another encoding`() throws {
+        var marked = logs(["Prüfen"], writing: "ü", as: [0xFC])
+        marked.contents["Event.log"]?.insert(contentsOf: [0xEF, 0xBB, 0xBF], at: 0)
+        #expect(try marked.read(options("windows-1252")).runs == logs(["Prüfen"]).read().runs)
+    }
+
+    @Test func `a line about no run needs no encoding, unless its level does`() throws {
+        func damaged(_ add: (inout Logs) -> Void) -> Logs {
+            var all = logs(["A"])
+            add(&all)
+            return Logs(contents: all.contents.mapValues { $0.replacing("ü".utf8, with: [0xFC]) })
+        }
+        let client = damaged {
+            $0.line(9, 94, "Client \"Müller\" opening database \"F\" as \"m\".", in: "Access.log")
+        }
+        #expect(try client.read().runs == logs(["A"]).read().runs)
+        #expect(refusal(damaged { $0.error(9, 999, "Disk full.", level: "ü") }) != nil)
     }
 
     @Test func `UTF-16 without a mark needs its own name`() {

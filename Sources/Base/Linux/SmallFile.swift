@@ -159,7 +159,7 @@ package enum SmallFile {
         }
     }
 
-    static func syncDirectory(_ path: String) throws(SystemError) {
+    package static func syncDirectory(_ path: String) throws(SystemError) {
         let descriptor = try open(path, O_RDONLY | O_DIRECTORY)
         _ = try checkedByErrno(DirectorySync.sync(descriptor.number), "fsync directory \(path)")
     }

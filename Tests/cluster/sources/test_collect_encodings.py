@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 from support import releases
-from support.collecting import collect, site_at
+from support.collecting import PERMISSIONS, collect, site_at
 from support.harness import until
 
 NAMES = ["Prüfen", "Mahnläufe €", "Übertrag"]
@@ -46,10 +46,33 @@ def test_a_follower_warns_at_a_line_that_is_not_utf8_and_the_variable_brings_eve
         assert collector.end() == 0
     assert recorded(site, "followed") == NAMES[:1]
 
-    # The log rotates before the administrator has acted.
-    (folder / "Event.log").rename(folder / "Event-old.log")
     collect(folder, *state, environment=site.environment | {"DAYBOOK_ENCODING": "windows-1252"})
     assert recorded(site, "followed") == NAMES
+
+
+def test_doctor_names_the_remedy_and_rotations_lose_no_line_meanwhile(site, tmp_path):
+    state = ("--state", str(tmp_path / "state"))
+    token = ("--token-file", site.make_token("waiting", PERMISSIONS))
+    folder = log_with(tmp_path, "rotated", ["cp1252"])
+    site.collect(folder, *state, *token, code=1)
+
+    def doctor():
+        return " ".join(site.server.run("doctor", code=None).stdout.split())
+
+    until(lambda: "(waiting) of planox2 keep being refused" in doctor(), 60, "the finding", 0.5)
+    assert "restarted with --encoding, or DAYBOOK_ENCODING" in doctor()
+    for index in (1, 2):
+        (folder / "Event.log").rename(folder / "Event-old.log")
+        (folder / "Event.log").write_bytes(run("rotated", index, "cp1252"))
+        for _ in range(2):
+            assert "state.logs/1" in site.collect(folder, *state, code=1).stderr
+    assert sorted(path.name for path in (tmp_path / "state.logs").iterdir()) == ["1", "2", "3"]
+    assert recorded(site, "rotated") == []
+
+    summary = site.collect(folder, *state, "--encoding", "windows-1252").json
+    assert [summary[name] for name in ("lines", "recorded", "gaps")] == [6, 3, 0]
+    assert recorded(site, "rotated") == NAMES
+    assert not (tmp_path / "state.logs").exists()
 
 
 @pytest.mark.parametrize("encoding", ["windows-1252", "utf-16le", "utf-16be"])

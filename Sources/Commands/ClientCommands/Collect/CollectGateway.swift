@@ -10,6 +10,9 @@ final class CollectGateway {
     /// Least time between two messages about one outage.
     private static let reminderNanoseconds: UInt64 = 600_000_000_000
 
+    /// Refusals in a row at which the cluster raises the finding `events-refused`.
+    private static let refusalsForFinding: Int = 10
+
     /// The gateway serves another log than earlier requests went to.
     struct OtherLog: Error {}
 
@@ -19,6 +22,7 @@ final class CollectGateway {
     private let stop: StopRequest?
     /// When the present outage was last reported.
     private var reportedAt: UInt64?
+    private var refusalCount: Int = 0
 
     init(_ client: HTTPClient, waitSeconds: UInt64, stop: StopRequest?) throws {
         if let stop {
@@ -66,6 +70,20 @@ final class CollectGateway {
                 for line in settled { settle(line) }
             }
         }
+    }
+
+    /// Shows the cluster that text which is not UTF-8 keeps runs from being recorded. Such text is
+    /// posted and refused, which raises the finding `events-refused` with its remedy, or prolongs it.
+    /// An outage is not waited out: the next read calls this again.
+    func reportUndecodableText() {
+        let request = HTTPRequest(
+            method: "POST", target: "/api/v1/audit_events_fmp/create",
+            contentType: "application/json",
+            body: Array("{\"script_name\":\"".utf8) + [0xFF] + Array("\"}".utf8))
+        repeat {
+            guard (try? Response(to: request, from: client))?.head.status == 400 else { return }
+            refusalCount += 1
+        } while refusalCount < Self.refusalsForFinding
     }
 
     func pause(because reason: String) throws {

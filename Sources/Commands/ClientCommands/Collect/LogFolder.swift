@@ -16,6 +16,7 @@ struct LogFolder {
         let modifiedMicroseconds: Int64
     }
 
+    let path: String
     private(set) var files: [LogFile] = []
     private(set) var versions: [Version] = []
     /// About files that have a log's name, but are not read.
@@ -23,6 +24,7 @@ struct LogFolder {
 
     /// Fails unless a log can be opened. Reading ends with `StopRequest.Stopped` after `stop`.
     init(_ path: String, stop: StopRequest? = nil) throws(CommandFailure) {
+        self.path = path
         // The current files first: a rotation in between then shows one file twice, and hides none.
         for isOld in [false, true] {
             let names: [String] = try Self.names(in: path)

@@ -19,6 +19,8 @@ final class RunCollection {
     private var options: CollectOptions
     private var poster: RunPoster
     private var state: CollectorState
+    /// nil without a state file.
+    private var kept: KeptLogs?
     private var hasRefusals: Bool = false
     var notices: CollectNotices = .init()
     /// The totals of the last read.
@@ -30,6 +32,7 @@ final class RunCollection {
         self.file = file
         poster = RunPoster(gateway: gateway, options: options)
         state = try file?.read() ?? CollectorState()
+        kept = try file.map { try KeptLogs(statePath: $0.path) }
     }
 
     /// Bytes that `save` last wrote.
@@ -63,7 +66,11 @@ final class RunCollection {
         for warning in folder.warnings { notices.warn(warning) }
         while true {
             do {
-                return try readOnce(folder, holdsBack: holdsBack)
+                return try readWithCopies(folder, holdsBack: holdsBack)
+            } catch let error as UndecodableLog {
+                keep(folder)
+                gateway.reportUndecodableText()
+                throw error
             } catch is CollectGateway.OtherLog {
                 startOver()
                 try gateway.pause(because: "it serves another log than before")
@@ -79,6 +86,35 @@ final class RunCollection {
         }
         state.logName = gateway.client.log?.description
         try file.write(state)
+        try kept?.removeRead()
+    }
+
+    private func readWithCopies(_ folder: LogFolder, holdsBack: (RunEvent) -> Bool) throws {
+        var sum: CollectTotals?
+        while let path = kept?.nextUnread {
+            do {
+                try readOnce(LogFolder(path), holdsBack: holdsBack)
+            } catch var error as UndecodableLog {
+                error.problem += " (see its copy in \(path))"
+                throw error
+            }
+            kept?.readCount += 1
+            sum = sum ?? CollectTotals()
+            sum?.add(totals)
+        }
+        try readOnce(folder, holdsBack: holdsBack)
+        sum?.add(totals)
+        totals = sum ?? totals
+    }
+
+    private func keep(_ folder: LogFolder) {
+        let risk: String = "lines are lost if a log rotates twice before the collector can go on"
+        guard kept != nil else { return notices.warn("without --state, \(risk)") }
+        do {
+            try kept?.keep(folder)
+        } catch {
+            notices.warn("the logs are not copied, so \(risk): \(error)")
+        }
     }
 
     private func readOnce(_ folder: LogFolder, holdsBack: (RunEvent) -> Bool) throws {
@@ -133,6 +169,7 @@ final class RunCollection {
                 + "is a different cluster. Reading all logs from their start")
         gateway.client.log = nil
         state = CollectorState()
+        kept?.readCount = 0
         hasRefusals = false
     }
 }

@@ -7,8 +7,8 @@ import Bytes
 /// 2. Other files are UTF-8, and `--encoding` names the encoding of their lines that are not. It
 ///    leaves valid lines alone: ids derive from names, so the flag that one damaged line calls for
 ///    must not rename the runs of all others.
-/// 3. A line that neither decodes is invalid, and the collector stops before it. In UTF-16, where no
-///    flag could help, half a surrogate pair becomes U+FFFD.
+/// 3. A line without an encoding is invalid, and the collector stops before it if it may be about a
+///    run. What is no character in a known encoding becomes U+FFFD, in every release: ids depend on it.
 struct LineDecoder {
     /// The encoding in which line ends are looked for.
     let encoding: TextEncoding
@@ -38,12 +38,15 @@ struct LineDecoder {
     mutating func decode(_ bytes: [UInt8], _ range: Range<Int>) -> (text: [UInt8], isValid: Bool)? {
         let isWide = encoding != .utf8
         guard isWide || UTF8Validation.firstDefect(bytes.span, in: range) != nil else { return nil }
-        let line = Array(bytes[range])
-        let text = decoder?.decode(whole: line) ?? line
-        guard UTF8Validation.firstDefect(text.span, in: text.indices) != nil else {
-            return (text, true)
+        var line = bytes[range]
+        if !isWide {
+            // The mark of UTF-8 is no text of another encoding.
+            line = line.drop { $0 <= 0x20 }
+            let mark = ByteOrderMark(bytes.span, in: line.startIndex..<line.endIndex)
+            if let mark, mark == .utf8 { line = line.dropFirst(mark.byteCount) }
         }
-        return (Array(String(decoding: text, as: UTF8.self).utf8), isWide)
+        let text = decoder?.decode(whole: Array(line)) ?? Array(line)
+        return (Array(String(decoding: text, as: UTF8.self).utf8), decoder != nil)
     }
 
     /// Zero bytes are valid UTF-8, but a log begins with ASCII, so alternating ones are UTF-16.
@@ -58,7 +61,7 @@ struct LineDecoder {
 
 /// A log has text that needs `--encoding`, or another value of it. The read has changed nothing.
 package struct UndecodableLog: Error, Equatable, Sendable {
-    package let problem: String
+    package var problem: String
     package let advice: String
 }
 
@@ -67,9 +70,6 @@ extension UndecodableLog {
         problem =
             "\(file.name) is not UTF-8 in line \(line)"
             + (file.statedEncoding.map { ", and --encoding \($0.name) does not fit it" } ?? "")
-        advice =
-            file.statedEncoding == nil
-            ? "name that line's encoding, such as --encoding windows-1252"
-            : "give another --encoding; iso-8859-1 takes any bytes"
+        advice = "name that line's encoding, such as --encoding windows-1252"
     }
 }

@@ -29,6 +29,17 @@ struct LogLine {
         return (0..<(log == .script ? 2 : 4)).allSatisfy { _ in rest.field() != nil }
     }
 
+    /// Whether the line is known to say nothing about runs, although it could not be decoded. A level
+    /// beyond ASCII may be a translation of Error.
+    func isUnrelatedInAnyEncoding(in log: LogKind) -> Bool {
+        guard time != nil else { return true }
+        var (rest, entry) = (columns, LogEntry(log: log))
+        guard rest.field() != nil, let level = rest.field(),
+            rest.bytes[level].allSatisfy({ $0 < 0x80 }), case .unrelated = parse(into: &entry)
+        else { return false }
+        return true
+    }
+
     /// Sets the entry's id, and all else if the message is understood.
     func parse(into entry: inout LogEntry) -> MessageParser.Result {
         var rest: TextScanner = columns

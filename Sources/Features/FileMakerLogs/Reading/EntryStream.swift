@@ -68,8 +68,9 @@ final class EntryStream {
             return true
         }
         let logLine = LogLine(bytes, range)
-        // No text of a line without a time reaches an event.
-        if reader?.isTextValid == false, logLine.time != nil, let reader, let part {
+        if reader?.isTextValid == false, !logLine.isUnrelatedInAnyEncoding(in: log), let reader,
+            let part
+        {
             throw UndecodableLog(line: reader.lineNumber, of: part.file)
         }
         read(logLine)
