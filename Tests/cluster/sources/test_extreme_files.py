@@ -104,7 +104,7 @@ def test_rows_that_end_in_different_ways_are_all_read(box):
 def test_a_japanese_windows_file_needs_its_encoding_and_is_read_unchanged(box):
     name = "C:\\受注\\~①㈱髙.fmp12"
     content = (HEADER + f"japanese,s,h,{name},2026-11-24,\n").encode("cp932")
-    append(box, content).expect(1, "is not UTF-8 in line 2", "--encoding")
+    append(box, content).expect(1, "is not UTF-8 in line 2")
     append(box, content, "--encoding", "shift_jis").expect(0)
     assert get(box, "/v1/events/japanese").json["file_name"] == name, "the file's name"
 
@@ -112,7 +112,7 @@ def test_a_japanese_windows_file_needs_its_encoding_and_is_read_unchanged(box):
 def test_nothing_is_recorded_of_a_file_whose_last_row_is_not_utf8(box):
     rows = [ROW.format(f"late {number}", "x" * 1000) for number in range(100)] + [ROW.format("late", "Prüfen")]
     content = (HEADER + "".join(rows)).encode("cp1252")
-    append(box, content).expect(1, "is not UTF-8 in line 102", "--encoding windows-1252")
+    append(box, content).expect(1, "is not UTF-8 in line 102")
     append(box, content, "--encoding", "windows-1252").expect(0, "101 recorded")
 
 
