@@ -23,7 +23,7 @@ struct ClusterCommandTests {
             let body = ClusterStatus.view(
                 client.nodes, addresses: [:], clusterID: Identifier(high: 1, low: 2),
                 version: "1"
-            ).json
+            ).jsonBytes
             let text = String(decoding: body, as: UTF8.self)
             let name = text.ranges(of: "\"upgrade\":").first?.upperBound ?? text.startIndex
             return String(text[name...].prefix { $0 != "}" })

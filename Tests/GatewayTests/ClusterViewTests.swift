@@ -74,25 +74,30 @@ struct ClusterViewTests {
         for seed: UInt64 in 1...UInt64(sampleSize(300)) {
             var coder = RandomCoder(random: RandomSource(seed: seed))
             let view = coder.draw(ClusterView.self)
-            try #require(ClusterView(JSONAnswer(parsing: view.json)) == view, "seed \(seed)")
-            let response = ClusterExamination(view, now: coder.draw(Timestamp.self)).response.json
+            try #require(ClusterView(JSONAnswer(parsing: view.jsonBytes)) == view, "seed \(seed)")
+            let response = ClusterExamination(view, now: coder.draw(Timestamp.self)).response
+                .jsonBytes
             try #require(
-                ClusterView(JSONAnswer(parsing: response)).json == response, "seed \(seed)")
+                ClusterView(JSONAnswer(parsing: response)).jsonBytes == response, "seed \(seed)")
         }
     }
 
     @Test func `a missing member differs from null where the response gives that a meaning`() throws
     {
         #expect(
-            try read(#"{"retention":{}}"#).retention?.json.contains("oldest_event".utf8) == false)
+            try read(#"{"retention":{}}"#).retention?.jsonBytes.contains("oldest_event".utf8)
+                == false)
         let empty = try read(#"{"retention":{"oldest_event":null}}"#)
-        #expect(empty.json.contains(#""oldest_event":null"#.utf8))
+        #expect(empty.jsonBytes.contains(#""oldest_event":null"#.utf8))
     }
 
     @Test func `only a gateway from before the previous release gets a warning`() throws {
         for age: UInt32 in 0...2 {
             let view = try read(#"{"upgrade":{"newest_rules":\#(LogRules.newest.rawValue - age)}}"#)
-            #expect((view.olderGatewayWarning != nil) == (age == 2))
+            let warning =
+                "The gateway runs a release that is too old for a rolling upgrade: "
+                + "\(PeerVersion.restartRemedy)."
+            #expect(LinkText.olderGatewayWarning(view) == (age == 2 ? warning : nil))
         }
     }
 

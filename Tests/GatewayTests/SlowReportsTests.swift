@@ -15,7 +15,7 @@ struct SlowReportsTests {
         leader.storage.disk = DiskSpace(free: 2_200, total: 10_000, watermark: 1_000)
         leader.columns = ColumnStatus(byteCount: 0, missingSegments: missing)
         change(&leader)
-        return SlowReports(leader).map { String(decoding: $0.view.json, as: UTF8.self) }
+        return SlowReports(leader).map { String(decoding: $0.view.jsonBytes, as: UTF8.self) }
     }
 
     @Test func `the file of a segment that was just sealed is no reason`() {

@@ -80,3 +80,8 @@ struct RemovalRecordTests {
         #expect(recordCount * body.count + outputBytes + 1_024 <= Limits.entryBytes)
     }
 }
+
+extension Compaction {
+    /// The most inputs that any release has named in one entry.
+    static let inputLimit: Int = 32_768
+}

@@ -233,6 +233,4 @@ struct OwnersTests {
             #expect(try next.post("4", of: id, by: .ada).verdict == .appended)
         }
     }
-
-    // MARK: Rules
 }

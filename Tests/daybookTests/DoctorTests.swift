@@ -48,7 +48,8 @@ struct DoctorTests {
             ])
         let now = try #require(EventTimes.moment(Self.now))
         let view = ClusterView(try JSONAnswer(Array(text.utf8)))
-        let shown = ClusterView(try JSONAnswer(ClusterExamination(view, now: now).response.json))
+        let shown = ClusterView(
+            try JSONAnswer(ClusterExamination(view, now: now).response.jsonBytes))
         let found = ClusterExamination(shown, flags: " --to http://g:7400", now: now).findings
         #expect(shown.findings.map(\.name) == found.map(\.name))
         #expect(shown.findings.map(\.problem) == found.map(\.problem))

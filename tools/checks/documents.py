@@ -42,7 +42,12 @@ PREFIXED_METRICS = {
 }
 MONITORING = "cluster/monitoring/"
 FLAGS = ("docs/reference/cli.md", "docs/reference/configuration.md")
-COMMANDS = ("Sources/Commands/ClientCommands/", "Sources/Commands/CommandLine/", "Sources/Operations/StoreCommands/", "Sources/Commands/daybook/")
+COMMANDS = (
+    "Sources/Commands/ClientCommands/",
+    "Sources/Commands/CommandLine/",
+    "Sources/Operations/StoreCommands/",
+    "Sources/Commands/daybook/",
+)
 ARCHITECTURE = "docs/ARCHITECTURE.md"
 
 

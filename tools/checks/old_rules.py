@@ -14,7 +14,6 @@ STORED_DATA = {
     *("Versions.swift", "OlderFormats", "Ledger", "Restoration"),
     *("AlertText.swift", "MailRules.swift"),
     *("Applying.swift", "ReplicatedLog.swift", "Replicating.swift", "StepRules.swift"),
-    "RetentionModel.swift",
 }
 
 VERSION = re.compile(r"\.v[1-7]\b|(?:[<>]=?|[=!]=)\s*(?:LogRules|PeerVersion)?\.v\d+\b")

@@ -26,7 +26,11 @@ REGISTRIES = (
     Registry("Route", ("Sources/Store/Gateway/API/",), "all", "API.swift"),
     Registry(
         "Command",
-        ("Sources/Commands/daybook/", "Sources/Commands/ClientCommands/", "Sources/Operations/StoreCommands/"),
+        (
+            "Sources/Commands/daybook/",
+            "Sources/Commands/ClientCommands/",
+            "Sources/Operations/StoreCommands/",
+        ),
         "commands",
         "CommandLine/CommandTable.swift",
     ),

@@ -69,8 +69,8 @@ enum Target: String, CaseIterable {
     private static func status(_ input: [UInt8]) {
         guard let json = try? JSONAnswer(parsing: input) else { return }
         let now = Timestamp(microseconds: 1_800_000_000_000_000)
-        let response = ClusterExamination(ClusterView(json), now: now).response.json
-        let again = (try? JSONAnswer(parsing: response)).map { ClusterView($0).json }
+        let response = ClusterExamination(ClusterView(json), now: now).response.jsonBytes
+        let again = (try? JSONAnswer(parsing: response)).map { ClusterView($0).jsonBytes }
         precondition(again == response, "the status changes when it is read")
     }
 

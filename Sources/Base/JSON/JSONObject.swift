@@ -30,6 +30,13 @@ package struct JSONObject: JSONValue, ExpressibleByDictionaryLiteral, Sendable {
     /// Names the type of a literal that is nested in another.
     package init(_ literal: JSONObject) { self = literal }
 
+    /// An object with the members that `write` appends.
+    package init(writing write: (inout JSONObjectWriter, inout [UInt8]) -> Void) {
+        var writer = JSONObjectWriter(to: &members)
+        write(&writer, &members)
+        members.removeFirst()
+    }
+
     package var isEmpty: Bool { members.isEmpty }
 
     /// Adds a member at the end, unless `value` is nil.

@@ -32,17 +32,12 @@ package struct EventExport: Sendable {
     package private(set) var next: UInt64?
     /// The trailer's statement about removed revisions. Tables in a tar omit it, because the tar
     /// has a line for each.
-    private var removals: Removals = .unmentioned
+    private var leftOut: LeftOut?
 
     /// False for a reader who sees only part of the log: nothing says whose an erased revision was.
     package var countsErasures: Bool = true
     /// The query that selected the rows, which the end states.
     package var query: RequestedQuery?
-
-    private enum Removals {
-        case unmentioned, uncounted
-        case counted(LeftOut)
-    }
 
     package init(
         _ format: Format, ofAdministration: Bool, includesRemoved: Bool = false,
@@ -136,24 +131,18 @@ package struct EventExport: Sendable {
         if firstSequence == nil { firstSequence = RowSequence(row).value }
     }
 
-    /// Has the end say what is missing. nil: the servers could not count that.
-    package mutating func report(_ leftOut: LeftOut?) {
-        removals = leftOut.map(Removals.counted) ?? .uncounted
-    }
+    /// Has the end say what is missing.
+    package mutating func report(_ leftOut: LeftOut) { self.leftOut = leftOut }
 
     /// A human-readable warning about missing rows; nil if none is missing.
     package var warning: String? {
-        switch removals {
-        case .unmentioned: return nil
-        case .uncounted: return "servers of an older release did not count removed revisions"
-        case .counted(let leftOut):
-            let parts: [String] = [
-                leftOut.isEmpty ? nil : leftOut.warning, leftOut.expiryWarning,
-                leftOut.missing.intersection(.erased).warnings.first,
-            ]
-            .compactMap { $0 }
-            return parts.isEmpty ? nil : parts.joined(separator: "; ")
-        }
+        guard let leftOut else { return nil }
+        let parts: [String] = [
+            leftOut.isEmpty ? nil : leftOut.warning, leftOut.expiryWarning,
+            leftOut.missing.intersection(.erased).warnings.first,
+        ]
+        .compactMap { $0 }
+        return parts.isEmpty ? nil : parts.joined(separator: "; ")
     }
 
     /// Appends the end.
@@ -172,7 +161,7 @@ package struct EventExport: Sendable {
         if let firstSequence, let lastSequence {
             object += ["first_sequence": firstSequence, "last_sequence": lastSequence]
         }
-        if case .counted(let leftOut) = removals {
+        if let leftOut {
             object += [
                 "left_out": leftOut.json, "erasures_counted": countsErasures ? nil : false,
                 "expired": leftOut.horizon?.json(leftOut.missing),

@@ -30,7 +30,12 @@ package enum LinkText {
     package static func restartAdvice(_ view: ClusterView) -> String? {
         restartAdvice(
             for: view.nodes.filter(\.hasRetiredProtocol).map(\.id),
-            andGateway: view.upgrade.map { $0.newestRules < LogRules.minimum.rawValue } ?? false)
+            andGateway: view.hasRetiredGateway)
+    }
+
+    /// The same for the gateway alone, as a sentence. Nodes that are too old have findings.
+    package static func olderGatewayWarning(_ view: ClusterView) -> String? {
+        restartAdvice(for: [], andGateway: view.hasRetiredGateway).map(sentence)
     }
 
     /// Why the gateway takes no events, where it has no serving leader.

@@ -163,6 +163,7 @@ package struct NodeStatus: Equatable, Sendable {
         if try cursor.flag(bytes) { retention = try RetentionStatus(&cursor, bytes) }
         handovers = try HandoverCounts(&cursor, bytes)
         if try cursor.flag(bytes) { connectivity = try Connectivity(&cursor, bytes) }
+        // Protocol 10 has a presence flag before each of the next two fields, which is always set.
         guard try cursor.flag(bytes) else { throw ByteDefect(offset: cursor.offset - 1) }
         staleMilliseconds = try cursor.integer(bytes)
         guard try cursor.flag(bytes) else { throw ByteDefect(offset: cursor.offset - 1) }

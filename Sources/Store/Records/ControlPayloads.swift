@@ -146,9 +146,6 @@ package enum CompactionPolicy: UInt32, Sendable {
 
 /// A compaction that every replica is to run. Its entry's index names it.
 package struct Compaction: Equatable, Sendable {
-    /// Inputs whose outputs and removal records fit into one COMPACT_DONE. Before `LogRules.v5`,
-    /// erasures that are in more segments wait.
-    package static let inputLimit: Int = 32_768
     /// The `policy` of a step that removes nothing, and records the stubs of its inputs. From
     /// `LogRules.v4` on; no command can order it.
     package static let baselinePolicy: UInt32 = 3

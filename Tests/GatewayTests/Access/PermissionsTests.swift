@@ -114,7 +114,7 @@ struct PermissionsTests {
             let fits = directory.apply(.directory(.createUser(user)), at: TestGateway.start)
             #expect(fits)
         }
-        let output = AccessStatus.view(directory).json
+        let output = AccessStatus.view(directory).jsonBytes
         let text = String(decoding: output, as: UTF8.self)
         for part in [
             "\"administrators\":{\"count\":2,\"first\":[\"cluster-admin@example.com\",\"chief@example.com\"]}",

@@ -38,7 +38,7 @@ package enum StatusCommand {
             let line = "warning: \(report.endpoint.url): \(LinkText.noService(report.view))"
             StandardStream.error.write(Printable.text(line) + "\n")
         }
-        if let warning = survey.best.view.olderGatewayWarning {
+        if let warning = LinkText.olderGatewayWarning(survey.best.view) {
             Warnings.print("warning: \(warning)")
         }
         let body = survey.best.answer.bytes

@@ -235,7 +235,7 @@ struct ExportFiles: ~Copyable, RowOutput {
 
     mutating func expect(_ query: RequestedQuery) { export.query = query }
 
-    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {
+    mutating func report(_ leftOut: LeftOut, countsErasures: Bool) {
         export.report(leftOut)
         if !countsErasures { export.countsErasures = false }
     }

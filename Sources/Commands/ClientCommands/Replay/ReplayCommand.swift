@@ -103,8 +103,8 @@ protocol RowOutput: ~Copyable {
     mutating func expect(_ query: RequestedQuery)
     /// Writes the complete rows in `range`.
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError)
-    /// Takes the counts of omitted revisions from an export's last line; nil if it has none.
-    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool)
+    /// Takes the counts of omitted revisions from an export's last line.
+    mutating func report(_ leftOut: LeftOut, countsErasures: Bool)
     /// Tells the output why events may be missing. Returns the reasons that the caller should print
     /// as warnings.
     mutating func report(_ missing: MissingEvents) -> MissingEvents
@@ -114,7 +114,7 @@ protocol RowOutput: ~Copyable {
 
 extension RowOutput where Self: ~Copyable {
     mutating func expect(_ query: RequestedQuery) {}
-    mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {}
+    mutating func report(_ leftOut: LeftOut, countsErasures: Bool) {}
     mutating func report(_ missing: MissingEvents) -> MissingEvents { missing }
 }
 
@@ -404,13 +404,16 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     /// Parses the counts of removed revisions in an export's last line.
     private static func removals(
         in line: [UInt8]
-    ) throws(CommandFailure) -> (leftOut: LeftOut?, countsErasures: Bool) {
+    ) throws(CommandFailure) -> (leftOut: LeftOut, countsErasures: Bool) {
         let end = try JSONAnswer(line)
         guard let totals = end.member("export", end.document.root),
             let counts = end.member("left_out", totals),
             let compacted = UInt64(end.text("compacted", counts)),
             let erased = UInt64(end.text("erased", counts))
-        else { return (nil, true) }
+        else {
+            throw CommandFailure(
+                .notReady, "the gateway ended the export without counting the removed revisions")
+        }
         let countsErasures: Bool = end.member("erasures_counted", totals) == nil
         var leftOut = LeftOut(
             compacted: compacted, erased: erased, expired: UInt64(end.text("expired", counts)) ?? 0)

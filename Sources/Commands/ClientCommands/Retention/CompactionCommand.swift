@@ -56,7 +56,7 @@ package enum CompactionCommand {
             )
         }
         StandardStream.output.write(
-            arguments.isSet("json") ? all.json + [0x0A] : Array(table(all.runs).utf8))
+            arguments.isSet("json") ? all.jsonLine : Array(table(all.runs).utf8))
         return .done
     }
 

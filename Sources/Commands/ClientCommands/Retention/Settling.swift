@@ -1,6 +1,7 @@
 import CommandLine
 import Diagnosis
 import HTTPWire
+import JSON
 import Linux
 import Records
 
@@ -68,7 +69,8 @@ struct ClusterState {
     /// A value that changes whenever a compaction or a node's copying of a peer's archive
     /// progresses.
     var progress: [UInt8] {
-        var bytes = (view.compaction?.json ?? []) + "\(view.retention?.segmentsToRecord ?? 0)".utf8
+        var bytes =
+            (view.compaction?.jsonBytes ?? []) + "\(view.retention?.segmentsToRecord ?? 0)".utf8
         for node in view.nodes {
             node.storage.compaction.appendJSON(to: &bytes)
             node.storage.takeover?.appendJSON(to: &bytes)

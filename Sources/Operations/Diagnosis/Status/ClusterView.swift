@@ -158,14 +158,9 @@ package struct ClusterView: StatusObject {
     /// The newest compaction that the log calls done.
     package var compactedThrough: UInt64 { compaction?.doneThrough ?? 0 }
 
-    /// nil if the gateway runs this release or the one before, whose responses commands understand.
-    package var olderGatewayWarning: String? {
-        guard let upgrade, upgrade.newestRules < UInt64(LogRules.newest.rawValue) - 1 else {
-            return nil
-        }
-        return
-            "The gateway runs a release that is too old for this command, so some checks are missing. "
-            + "To upgrade, stop all servers, install this release, and start them."
+    /// Whether the gateway's release is too old to speak with this one.
+    var hasRetiredGateway: Bool {
+        upgrade.map { $0.newestRules < LogRules.minimum.rawValue } ?? false
     }
 
     package func node(_ id: UInt64?) -> NodeView? { nodes.first { $0.id == id } }

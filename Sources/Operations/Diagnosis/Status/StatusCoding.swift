@@ -81,8 +81,6 @@ extension StatusObject {
         value.code(&writer)
         writer.object.appendJSON(to: &output)
     }
-
-    package var json: [UInt8] { jsonBytes }
 }
 
 extension Bool: StatusValue {

@@ -125,7 +125,7 @@ package enum BackupCommand {
                     + "upgrade. To back up into a directory of that name, write ./\(path)")
         }
         StandardStream.output.write(
-            arguments.isSet("json") ? backups.json + [0x0A] : Array(BackupLines.text(view).utf8))
+            arguments.isSet("json") ? backups.jsonLine : Array(BackupLines.text(view).utf8))
         Warnings.print("note: to back up into a directory of that name, write ./\(path)")
         return true
     }

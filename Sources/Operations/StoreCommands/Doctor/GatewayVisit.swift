@@ -54,7 +54,7 @@ struct GatewayVisit {
         var diagnosis = DoctorReport(
             serves: examination.takesEvents, findings: examination.findings,
             warnings: examination.warnings)
-        if let warning = view.olderGatewayWarning { diagnosis.warnings.append(warning) }
+        if let warning = LinkText.olderGatewayWarning(view) { diagnosis.warnings.append(warning) }
         // The rest would be waited for in vain.
         if diagnosis.serves { try askFurther(examination, &diagnosis) }
         if diagnosis.serves, view.isClientSecretReadable == true {

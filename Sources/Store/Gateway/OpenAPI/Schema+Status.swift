@@ -58,7 +58,7 @@ extension Schema {
         case is CertificateView: derive(value, ["days_left": .number])
         case is DoubtedSettingView: derive(value, ["setting": .words(["date_order", "time_zone"])])
         case is SlowReportsView:
-            derive(value, ["waits_for": .words(["upgrade", "room", "repair"])])
+            derive(value, ["waits_for": .words(["room", "repair"])])
         case is Finding:
             // Only a finding of a known kind codes `severity` and `runbook`.
             derive(

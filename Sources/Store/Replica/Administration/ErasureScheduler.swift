@@ -72,13 +72,6 @@ struct ErasureScheduler {
         case .seal: return .seal(behind: target)
         case .compact(let inputs, let bound, let isPartial):
             if !isPartial { (round, isRunsTurn) = (nil, log.ledger.retention.run != nil) }
-            guard inputs.count <= Records.Compaction.inputLimit else {
-                retryAt = turn.now.advanced(byNanoseconds: log.settings.compactionNanoseconds)
-                let reason =
-                    "\(inputs.count) segments hold what is erased, more than an entry can name"
-                turn.notices.append(.compactionFailed(target, reason))
-                return .wait
-            }
             return .propose(
                 Records.Compaction(erasing: inputs, before: bound, isPartial: isPartial, log))
         }

@@ -4,8 +4,7 @@ import Ledger
 import PeerWire
 import Records
 
-// Event ownership, and who may add a revision. Only the leader checks this, from rules 3 on; under
-// older rules everybody may.
+// Event ownership, and who may add a revision. Only the leader checks this.
 //
 // Invariants:
 // - an event belongs to the writer of its first revision; where a compaction of an earlier release took

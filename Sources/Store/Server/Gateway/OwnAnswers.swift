@@ -1,6 +1,7 @@
 import ClusterClient
 import Diagnosis
 import Gateway
+import JSON
 import Ledger
 import Linux
 import PeerWire
@@ -20,7 +21,7 @@ extension GatewayServer {
         let examination = ClusterExamination(view, now: Self.wall)
         return Response(
             status: 200, contentType: "application/json; charset=utf-8",
-            body: examination.response.json,
+            body: examination.response.jsonBytes,
             isCompressible: true)
     }
 

@@ -37,8 +37,7 @@ package enum ClusterStatus {
             view.mail = MailJSON.view(mail, due: due, monitors: monitors?.monitors ?? [])
         }
         if let access {
-            // The status is also served before an old log is raised, when no user has a standing yet.
-            if access.knowsOwners { addAccess(access, targets, at: time, to: &view) }
+            addAccess(access, targets, at: time, to: &view)
             if var summary = view.access, let rules = ClusterTopology(nodes).leader?.rules.version {
                 AccessStatus.addWithdrawals(access, rules: rules, to: &summary)
                 view.access = summary

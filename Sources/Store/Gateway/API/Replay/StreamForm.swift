@@ -163,7 +163,7 @@ package struct StreamForm: Sendable {
             page.finish(
                 before: place, isAtEnd: isAtEnd, horizon: horizon, missing: missing, &output)
         case .export(var export):
-            export.report(leftOut)
+            if let leftOut { export.report(leftOut) }
             export.finish(&output)
         case .archive: archive?.finish(&output)
         }

@@ -68,7 +68,7 @@ struct CompactionList: BufferedReader {
                     newest.state, newest.removed
                 )
             }
-            return .json(list.json)
+            return .json(list.jsonBytes)
         }
         return [.carryOut(.withStatus(showsAddresses: false, respond))]
     }

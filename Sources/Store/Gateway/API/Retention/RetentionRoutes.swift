@@ -46,7 +46,7 @@ enum RetentionRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         // The leader sends its status before its reply.
         let result = RequestPlan.withStatus(showsAddresses: false) {
-            .json(($0.compaction?.run ?? CompactionView.Run()).json)
+            .json(($0.compaction?.run ?? CompactionView.Run()).jsonBytes)
         }
         return .command(
             request.command(

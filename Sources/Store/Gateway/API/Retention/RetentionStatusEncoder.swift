@@ -1,4 +1,5 @@
 package import Diagnosis
+import JSON
 package import PeerWire
 import Records
 
@@ -8,7 +9,7 @@ package enum RetentionStatusEncoder {
         var view = RetentionSettingView()
         view.schedule = scheduleView(schedule)
         view.periods = schedule?.order.applications.map(\.text) ?? []
-        return .json(view.json)
+        return .json(view.jsonBytes)
     }
 
     /// The policy in force, which is the leader's, and how far it has come. Every credential may read

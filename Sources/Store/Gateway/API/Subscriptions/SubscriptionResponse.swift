@@ -22,6 +22,6 @@ package enum SubscriptionResponse {
                 row, logEnd: state.logEnd, at: time, state.targetSite, state.directory)
         else { return .json(SubscriptionJSON.json(row, hint: hint, at: time)) }
         view.hint = hint
-        return .json(view.json)
+        return .json(view.jsonBytes)
     }
 }

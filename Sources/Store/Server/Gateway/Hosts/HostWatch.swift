@@ -2,6 +2,7 @@ import ClusterClient
 import Crypto
 import Diagnosis
 import Gateway
+import JSON
 import Linux
 import Records
 
@@ -67,7 +68,7 @@ final class HostWatch: BackgroundWork {
         (report.route, report.contacts) = (check.route, check.probes.map(\.contact))
         report.findings = ClusterExamination(view, now: GatewayServer.wall).findingsForOtherHosts
         let nonce = RandomBytes.make(count: SecretKey.nonceByteCount)
-        loop.core.state.hostReport = key?.encrypt(report.json, label: [], nonce: nonce) ?? []
+        loop.core.state.hostReport = key?.encrypt(report.jsonBytes, label: [], nonce: nonce) ?? []
         let isSettled = view.clients?.isSettled == true && name(host) == check.sharedName
         nextRoundAt = GatewayServer.now.advanced(
             byNanoseconds: isSettled ? Self.pauseNanoseconds.long : Self.pauseNanoseconds.short)

@@ -155,24 +155,30 @@ struct CountsResponse {
         return row
     }
 
-    /// nil if the request has no unit of time.
-    private func buckets(_ keys: [TimeBuckets.Key], groups: [TimeBuckets.Key: Int]) -> [JSONObject]?
-    {
+    /// nil if the request has no unit of time. There may be 100,000 buckets, so they share one buffer.
+    private func buckets(_ keys: [TimeBuckets.Key], groups: [TimeBuckets.Key: Int]) -> RawJSON? {
         guard let buckets = request.grouping.buckets else { return nil }
         // So many hours or days are not refused, but their response must not grow sevenfold.
         let isTerse: Bool = keys.count > GatewayLimits.countBuckets
-        return keys.map { key in
-            var row: JSONObject = ["time": buckets.label(of: key)]
+        var output: [UInt8] = []
+        var array = JSONArrayWriter(to: &output)
+        for key in keys {
+            array.element(to: &output)
+            var row = JSONObjectWriter(to: &output)
+            row.member("time", buckets.label(of: key), to: &output)
             if isTerse {
                 let count: UInt32 = groups[key].map { aggregate.table[$0].count } ?? 0
-                row.add("count", count)
+                row.member("count", UInt64(count), to: &output)
             } else {
-                row += SumJSON.json(groups[key], of: aggregate.table)
+                SumJSON.append(groups[key], of: aggregate.table, in: &row, to: &output)
             }
             if !isTerse, let range = buckets.range(of: key) {
-                row += ["start": range.lowerBound, "end": range.upperBound]
+                row.member("start", RFC3339.text(range.lowerBound), to: &output)
+                row.member("end", RFC3339.text(range.upperBound), to: &output)
             }
-            return row
+            row.close(to: &output)
         }
+        array.close(to: &output)
+        return RawJSON(output)
     }
 }

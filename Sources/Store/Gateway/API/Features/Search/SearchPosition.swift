@@ -37,18 +37,13 @@ struct SearchPosition: Equatable, Sendable {
     /// The exclusive end of the range being sorted by start_time, and the last row returned.
     var stretchEnd: Sequence?
     var shown: SearchKey?
-    /// Whether this start_time cursor came from nodes that can read backwards. If so, a descending
-    /// search continues with the preceding range; cursors of earlier releases always move forwards.
-    var isOfSlices = false
-
-    func goesDown(_ binding: SearchBinding) -> Bool { isOfSlices && binding.isFalling }
 
     /// Events of the log that were looked at up to here.
     func searched(_ binding: SearchBinding) -> UInt64 {
         if binding.sort != .start {
             return binding.isFalling ? end.value - counted.value : counted.value
         }
-        guard goesDown(binding) else { return counted.value }
+        guard binding.isFalling else { return counted.value }
         return end.value - (shown == nil ? stretchEnd ?? .zero : place).value
     }
 }
@@ -97,10 +92,10 @@ struct SearchBinding: Equatable, Sendable {
         return text + "/\(code.description.prefix(32))".utf8
     }
 
-    private func text(isOfSlices: Bool = false) -> String {
+    private func text() -> String {
         let checksum: String = String(search, radix: 16) + RequestedQuery.suffix(for: queryTime)
         return [
-            isOfSlices ? "e2" : "e1", String(cluster, radix: 16), checksum,
+            sort == .start ? "e2" : "e1", String(cluster, radix: 16), checksum,
             sort.rawValue, isFalling ? "d" : "a",
         ].joined(separator: "/")
     }
@@ -114,9 +109,8 @@ struct SearchBinding: Equatable, Sendable {
             position.shown?.sequence.value,
         ]
         let words = numbers.map { $0.map { String($0) } ?? "-" }
-        let text = text(isOfSlices: position.isOfSlices)
         return Base64.encode(
-            signed(Array("\(text)/\(words.joined(separator: "/"))".utf8)), alphabet: .urlSafe)
+            signed(Array("\(text())/\(words.joined(separator: "/"))".utf8)), alphabet: .urlSafe)
     }
 
     /// The position of a cursor; nil when it is none, or bound to something else.
@@ -126,10 +120,7 @@ struct SearchBinding: Equatable, Sendable {
         guard words.count == 13 || words.count == 14 && words[13].utf8.count == 32 else {
             return nil
         }
-        let isOfSlices = sort == .start && words[0] == "e2"
-        guard words[..<5].joined(separator: "/") == text(isOfSlices: isOfSlices) else {
-            return nil
-        }
+        guard words[..<5].joined(separator: "/") == text() else { return nil }
         var numbers: [UInt64?] = []
         for word in words[5..<13] {
             if word == "-" {
@@ -150,7 +141,6 @@ struct SearchBinding: Equatable, Sendable {
         var position = SearchPosition(
             end: Sequence(end), place: Sequence(place), skipped: skipped, count: numbers[3],
             counted: Sequence(counted))
-        position.isOfSlices = isOfSlices
         position.stretchEnd = numbers[5].map(Sequence.init)
         if let time = numbers[6], let sequence = numbers[7] {
             position.shown = SearchKey(

@@ -212,9 +212,8 @@ package struct SearchRun: Sendable {
 extension SearchRun: RewindableReader {
     mutating func rewind(to end: Sequence) {
         let start = binding.isFalling && binding.sort != .start ? end : .zero
-        var position = SearchPosition(
+        let position = SearchPosition(
             end: end, place: start, skipped: UInt64(request.skipped), counted: start)
-        position.isOfSlices = binding.sort == .start
         from = position
         if report == nil { way = Self.way(of: request, from: position, binding) }
     }

@@ -18,8 +18,6 @@ struct StartTimeSearch {
     /// The range being sorted: the whole log, unless that is more than one request may read.
     private var stretch = Sequence.zero..<Sequence.zero
     private var rest = Sequence.zero..<Sequence.zero
-    /// Whether stretches follow each other down the log, as they do since nodes read both ways.
-    private var goesDown: Bool
     private var sliceCount = 0
     private var skipped: Int
     private var count: UInt64
@@ -37,7 +35,6 @@ struct StartTimeSearch {
     init(_ request: IndexRequest, from position: SearchPosition?, isFalling: Bool) {
         self.request = request
         self.isFalling = isFalling
-        goesDown = isFalling
         skipped = Int(clamping: position?.skipped ?? UInt64(request.skipped))
         count = position?.count ?? 0
         if let position { begin(position) }
@@ -45,7 +42,6 @@ struct StartTimeSearch {
 
     private mutating func begin(_ position: SearchPosition) {
         from = position
-        goesDown = isFalling && position.isOfSlices
         stretch = position.place..<(position.stretchEnd ?? position.end)
         rest = stretch
         if rest.isEmpty { isOver = true }
@@ -79,7 +75,7 @@ struct StartTimeSearch {
         var slice = SliceRequest(
             from: rest.lowerBound, until: from == nil ? nil : rest.upperBound, form: .places,
             byteLimit: .max, filter: filter)
-        slice.isFalling = goesDown
+        slice.isFalling = isFalling
         return slice
     }
 
@@ -97,11 +93,7 @@ struct StartTimeSearch {
 
     mutating func take(_ slice: Slice, end: Sequence) {
         sliceCount += 1
-        if from == nil {
-            var position = SearchPosition(end: end, place: .zero, counted: .zero)
-            position.isOfSlices = true
-            begin(position)
-        }
+        if from == nil { begin(SearchPosition(end: end, place: .zero, counted: .zero)) }
         guard missing.isEmpty else { return takeRows(slice) }
         if counts { count += UInt64(slice.matchCount) }
         for place in slice.places {
@@ -112,7 +104,7 @@ struct StartTimeSearch {
         keys.sort { isFalling ? $1 < $0 : $0 < $1 }
         keys.removeLast(max(0, keys.count - wanted))
         let next = min(max(slice.head.next, rest.lowerBound), rest.upperBound)
-        rest = goesDown ? rest.lowerBound..<next : next..<rest.upperBound
+        rest = isFalling ? rest.lowerBound..<next : next..<rest.upperBound
         // A stretch that was begun by an earlier answer is read to its end, as it was then.
         let limit = SearchRun.sliceLimit * (from?.shown == nil ? 1 : 2)
         if rest.isEmpty || sliceCount >= limit { askForRows() }
@@ -154,9 +146,8 @@ struct StartTimeSearch {
         result.rows = rows
         if request.wantsCount { result.count = count }
         let sorted =
-            goesDown ? rest.upperBound..<stretch.upperBound : stretch.lowerBound..<rest.lowerBound
+            isFalling ? rest.upperBound..<stretch.upperBound : stretch.lowerBound..<rest.lowerBound
         result.isComplete = sorted == .zero..<next.end
-        if !isFalling { next.isOfSlices = true }
         next.count = result.count
         next.counted = sorted.upperBound
         let passed = min(skipped, keys.count)
@@ -168,8 +159,8 @@ struct StartTimeSearch {
             result.next = next
             return result
         }
-        next.place = goesDown ? .zero : sorted.upperBound
-        next.stretchEnd = goesDown ? sorted.lowerBound : nil
+        next.place = isFalling ? .zero : sorted.upperBound
+        next.stretchEnd = isFalling ? sorted.lowerBound : nil
         next.shown = nil
         if next.place < next.stretchEnd ?? next.end { result.next = next }
         return result
