@@ -150,8 +150,10 @@ import Testing
         let stronger = PasswordHash(
             cost: .current, salt: [UInt8](repeating: 1, count: 16), digest: Self.digest)
         let directory = Self.founded([
-            .updateUser(change), .createSession(Self.session(101, of: 10), rehashed: stronger),
+            .updateUser(change), .createSession(Self.session(100, of: 10)),
+            .createSession(Self.session(101, of: 10), rehashed: stronger),
         ])
+        #expect(directory.standing(of: TokenID(100), at: Self.time(1)) == .usable)
         #expect(directory.user(UserID(10))?.password == (salt == 1 ? stronger : change.password))
     }
 
@@ -203,8 +205,12 @@ import Testing
         let role = RoleAssignment(application: "planox2", role: "manager")
         let top = RoleAssignment(application: "planox2", role: "administrator")
         let directory = Self.founded([
-            .createRole(manager),
-            .createUser(Self.user(11, "m@example.com") { $0.roles = [role] }),
+            .knowOwners, .createRole(manager),
+            .createUser(
+                Self.user(11, "m@example.com") {
+                    $0.records = [.client]
+                    $0.roles = [role]
+                }),
             .createSession(Self.session(101, of: 11)),
             .createUser(Self.user(12, "root@example.com") { $0.roles = [top] }),
         ])
@@ -240,7 +246,7 @@ import Testing
             application: "planoorder", slug: "reader", name: "",
             permissions: ["audit_events_fmp/history"])
         let directory = Self.founded([
-            .createRole(manager), .createRole(reader),
+            .knowOwners, .createRole(manager), .createRole(reader),
             .createUser(
                 Self.user(11, "m@example.com") {
                     $0.records = [.client]
@@ -265,20 +271,20 @@ import Testing
         let history = "audit_events_fmp/history"
         #expect(
             objection(directory, token(.application, "planox2", history), author: author) == nil)
-        for beyond in [
-            token(.application, "planoorder", history), token(.administrator, "", history),
-            .directory(
-                .createUser(
-                    Self.user(13, "new@example.com") {
-                        $0.roles = [RoleAssignment(application: "planoorder", role: "reader")]
-                    })),
-            .directory(.deleteRole(RoleAssignment(application: "planoorder", role: "reader"))),
-            .directory(.deleteApplication(slug: "planoorder")),
-            .directory(.deleteSession(TokenID(102))),
-            .revokeToken(Self.administrator),
-        ] {
-            let found = objection(directory, beyond, author: author)
-            #expect(found == .beyondAuthor || found == .permission, "\(beyond)")
+        let foreign = RoleAssignment(application: "planoorder", role: "reader")
+        let newcomer = Self.user(13, "new@example.com") { $0.roles = [foreign] }
+        // A change of an application's tokens or roles needs the permission in that application.
+        let refused: [(DirectoryCommand.Change, DirectoryObjection)] = [
+            (token(.application, "planoorder", history), .permission),
+            (.directory(.deleteRole(foreign)), .permission),
+            (token(.administrator, "", history), .beyondAuthor),
+            (.directory(.createUser(newcomer)), .beyondAuthor),
+            (.directory(.deleteApplication(slug: "planoorder")), .beyondAuthor),
+            (.directory(.deleteSession(TokenID(102))), .beyondAuthor),
+            (.revokeToken(Self.administrator), .beyondAuthor),
+        ]
+        for (change, expected) in refused {
+            #expect(objection(directory, change, author: author) == expected, "\(change)")
         }
         // As a client it may post events for all of them.
         let create = "audit_events_fmp/create"

@@ -46,18 +46,20 @@ struct Author {
         ]
     }
 
-    /// Makes them all.
-    static func make(on node: inout ScriptedNode) throws {
+    /// The changes that make them all.
+    static var creations: [DirectoryCommand.Change] {
         let role = RoleRow(
             application: reviser.application, slug: reviser.role, name: "Reviser",
             permissions: ["audit_events_fmp/revise"])
-        try node.carryOut([.directory(.createRole(role))])
-        for author in [server, newServer, order] { try node.carryOut([author.tokenChange]) }
+        var changes: [DirectoryCommand.Change] = [.directory(.createRole(role))]
+        changes += [server, newServer, order].map(\.tokenChange)
         for author in [ada, bob, eve] {
-            guard let user = author.user else { continue }
-            try node.carryOut(author.sessionChanges(user))
+            if let user = author.user { changes += author.sessionChanges(user) }
         }
+        return changes
     }
+
+    static func make(on node: inout ScriptedNode) throws { try node.carryOut(creations) }
 
     /// Lets Eve erase what her application owns.
     static func giveErasing(on node: inout ScriptedNode) throws {
@@ -114,28 +116,44 @@ extension ScriptedNode {
         return try replies().last?.outcome
     }
 
-    /// Posts one event, whose content stands in script_name, and waits for its receipt.
-    mutating func post(
-        _ content: String, of id: String = "a", by author: Author, expected: UInt32? = nil
-    ) throws -> Receipt {
+    /// The record of an event whose content stands in script_name.
+    func draft(_ content: String, of id: String = "a", by author: Author) -> [UInt8] {
         var values = Array(id.utf8)
         var parameters = EventParameters()
         parameters.uniqueID = 0..<values.count
         parameters.scriptName = values.count..<(values.count + content.utf8.count)
         values += content.utf8
         parameters.startedAt = Timestamp(microseconds: 0)
+        var record: [UInt8] = []
+        RecordEncoder.append(
+            parameters, values: values, application: Array(author.application.utf8),
+            writtenBy: Array(Writer.text(author.credential, user: author.user).utf8), hash: hash,
+            to: &record)
+        return record
+    }
+
+    /// Posts one event, and waits for its receipt.
+    mutating func post(
+        _ content: String, of id: String = "a", by author: Author, expected: UInt32? = nil
+    ) throws -> Receipt {
         var payload: [UInt8] = []
         posts += 1
         Submit.begin(batch: posts, in: &payload)
         Submit.appendItem(expected: expected.map { Revision($0) }, to: &payload)
-        RecordEncoder.append(
-            parameters, values: values, application: Array(author.application.utf8),
-            writtenBy: Array(Writer.text(author.credential, user: author.user).utf8), hash: hash,
-            to: &payload)
+        payload += draft(content, of: id, by: author)
         try replica.submit(0..<payload.count, in: payload.span, from: Self.gateway, &current)
         turn()
         try write()
+        try hearMajority()
         return try #require(try answers().last?.receipts.first)
+    }
+
+    /// Node 2, if there is one, confirms what this leader has written and read.
+    mutating func hearMajority() throws {
+        guard replica.members.count > 1 else { return }
+        acknowledge()
+        turn()
+        try write()
     }
 
     /// Fills segments, so that what was posted goes to the archive and out of memory.

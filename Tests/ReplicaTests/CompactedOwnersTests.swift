@@ -1,4 +1,5 @@
 import Bytes
+import Ledger
 import PeerWire
 import Records
 import RevisionTables
@@ -31,6 +32,7 @@ struct CompactedOwnersTests {
     private func compacted(_ node: inout ScriptedNode) throws -> [Bool] {
         node.query(900, .event(uniqueID: Array("a".utf8), revision: nil, history: true))
         node.turn()
+        try node.hearMajority()
         return try #require(try node.texts().first).lines.map { $0.contains("\"compacted\":true") }
     }
 
@@ -99,5 +101,61 @@ struct CompactedOwnersTests {
         #expect(try node.post("1", by: .eve).verdict == .foreign)
         #expect(try node.post("1", by: .ada).verdict == .duplicate)
         #expect(try node.post("4", by: .ada).revision == Revision(4))
+    }
+
+    // MARK: Stubs of rules 2, which name no writer
+
+    /// The leader of a raised log, in which `authors` had written one revision of `a` each, and a
+    /// step of `order` had begun under rules 2.
+    private func raised(after order: CompactionOrder, authors: [Author]) throws -> ScriptedNode {
+        var old = try ScriptedNode(members: 3, rules: .v2)
+        for change in Author.creations { try old.followCommand(change) }
+        for (number, author) in zip(UInt32(1)..., authors) {
+            let record = old.draft("\(number)", by: author)
+            try old.follow(.events, record: record, revision: Revision(number))
+        }
+        // A run leaves the newest sealed segment alone.
+        for _ in 0..<2 {
+            try old.follow(.noOperation)
+            try old.follow(.seal(Seal(stateTable: .zero, voters: [])))
+        }
+        try old.followCommand(.compact(order))
+        let run = try #require(old.replica.ledger.retention.run)
+        let segment = try #require(old.replica.catalogue.archive.segments.first)
+        let step = Records.Compaction(
+            inputs: [segment.digest], cut: run.cut, policy: run.policy.rawValue,
+            policyVersion: old.replica.ledger.retention.version, timeBound: run.timeBound,
+            generation: 1)
+        try old.follow(.compact(step))
+        try #require(old.replica.ledger.retention.open?.keepsWriters == false)
+        // The first start finishes the step, and the second has nothing of its inputs in a cache.
+        return try old.restartedAsLeader().restartedAsLeader()
+    }
+
+    @Test func `behind stubs that name nobody the oldest revision that can be read decides`()
+        throws
+    {
+        var node = try raised(
+            after: CompactionOrder(policy: .latest, sealsFirst: false),
+            authors: [Author](repeating: .ada, count: 39) + [.bob])
+        #expect(try compacted(&node).count { $0 } == 39)
+        #expect(try node.post("x", by: .ada).verdict == .foreign)
+        #expect(try node.post("x", by: .bob).revision == Revision(41))
+    }
+
+    @Test func `where nothing can be read, only who may revise everything does`() throws {
+        var node = try raised(
+            after: CompactionOrder(policy: .newerThan, keptMicroseconds: 1, sealsFirst: false),
+            authors: [.ada, .ada])
+        #expect(try compacted(&node) == [true, true])
+        for author in [Author.ada, .server] {
+            #expect(try node.post("3", by: author).verdict == .foreign)
+        }
+        #expect(try node.post("3", by: .administrator).revision == Revision(3))
+        // That makes it nobody's event either, also for the next leader.
+        var next = try node.restartedAsLeader()
+        next.posts = node.posts
+        #expect(try next.post("4", by: .server).verdict == .foreign)
+        #expect(try next.post("4", by: .administrator).revision == Revision(4))
     }
 }

@@ -209,7 +209,7 @@ extension ScriptedNode {
     }
 
     /// The node after a restart and an election, once its log is raised and no removal is pending.
-    fileprivate func restartedAsLeader() throws -> ScriptedNode {
+    func restartedAsLeader() throws -> ScriptedNode {
         var node = try ScriptedNode(
             on: disk, settings: settings, cluster: replica.identity.clusterID)
         node.now = now
@@ -237,12 +237,13 @@ extension ScriptedNode {
         try write()
     }
 
-    fileprivate mutating func follow(_ kind: EntryKind, record: [UInt8] = [], rest: [UInt8] = [])
-        throws
-    {
+    mutating func follow(
+        _ kind: EntryKind, record: [UInt8] = [], revision: Revision = Revision(1),
+        rest: [UInt8] = []
+    ) throws {
         var body = record
         if !record.isEmpty {
-            RecordEncoder.decide(revision: Revision(1), salts: replica.log.salts, at: 0, in: &body)
+            RecordEncoder.decide(revision: revision, salts: replica.log.salts, at: 0, in: &body)
         }
         pass(300)
         try follow(
@@ -252,7 +253,7 @@ extension ScriptedNode {
                 timestamp: wall, body: body + rest))
     }
 
-    fileprivate mutating func follow(_ payload: ControlPayload, record: [UInt8] = []) throws {
+    mutating func follow(_ payload: ControlPayload, record: [UInt8] = []) throws {
         var rest: [UInt8] = []
         payload.append(to: &rest)
         try follow(payload.kind, record: record, rest: rest)
@@ -273,7 +274,7 @@ extension ScriptedNode {
         try followCommand(.directory(change))
     }
 
-    fileprivate mutating func followCommand(_ change: DirectoryCommand.Change) throws {
+    mutating func followCommand(_ change: DirectoryCommand.Change) throws {
         let request = Identifier(high: 1, low: replica.catalogue.lastIndex.value)
         var command: [UInt8] = []
         DirectoryCommand(request: request, author: Self.administrator, change: change)

@@ -224,8 +224,12 @@ def test_a_restored_setting_is_suspended_until_it_is_confirmed(cluster):
 
 @pytest.mark.usefixtures("aged_store")
 def test_a_schedule_expires_the_events_of_an_old_store(cluster):
+    cluster.start_all()
+    before = event_ids(cluster)
+    cluster.kill()
     cluster.start_all("--compact-every", "24h", "--compact-policy", "expire:1")
     assert await_run(cluster)["compaction"]["run"]["policy"] == "expire"
+    assert set(event_ids(cluster)) < set(before)
 
 
 def test_the_runs_of_an_idle_store_expire_their_own_entries(cluster):
