@@ -81,7 +81,7 @@ struct SearchTests {
         #expect(shares.allSatisfy { $0.map { 0 < $0 && $0 < 1 } ?? true }, "\(shares)")
     }
 
-    @Test(arguments: ["asc", "desc"])
+    @Test(arguments: ["asc", "desc"], [false, true])
     func `a search that may take so many seconds tells then how far it is`(
         order: String, counts: Bool
     ) throws {
