@@ -186,7 +186,8 @@ struct MonitorRouteTests {
             application: Array("planox2".utf8), fileName: Array("Payroll".utf8),
             scriptName: Array("Erika".utf8)
         ).mark()
-        let dismissal = Dismissal(script: mark, problem: .hung, through: Sequence(9))
+        var dismissal = Dismissal(script: mark, problem: .hung, through: Sequence(9))
+        dismissal.application = "planox2"
         #expect(plan.command.change == .directory(.monitor(.dismiss(dismissal))))
         let record = String(decoding: plan.record, as: UTF8.self)
         #expect(record.contains(String(mark, radix: 16)) && record.contains(#""sequence":9"#))

@@ -102,8 +102,8 @@ import Testing
             (0, 0, 0), (0, 4, 200), (0, 8, 3),
             // status: role.
             (1, 4, 4),
-            // queries: consistency, subject, resources.
-            (2, 8, 3), (2, 17, 2), (2, 18 + 8 + 8 + 4 + 1, 4),
+            // queries: consistency, subject, form.
+            (2, 8, 3), (2, 17, 1), (2, 18 + 8 + 8 + 1, 63),
         ]
         for (place, offset, value) in cases {
             let sample = Sample.closed[place]

@@ -117,7 +117,7 @@ struct CompactedOwnersTests {
         // A run leaves the newest sealed segment alone.
         for _ in 0..<2 {
             try old.follow(.noOperation)
-            try old.follow(.seal(Seal(stateTable: .zero, voters: [])))
+            try old.follow(.seal(nil))
         }
         try old.followCommand(.compact(order))
         let run = try #require(old.replica.ledger.retention.run)

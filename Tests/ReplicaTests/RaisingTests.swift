@@ -120,7 +120,7 @@ struct RaisingTests {
 
     @Test func `a compaction by age completes after a long stop, and blames no clock`() throws {
         var stopped = try ScriptedNode(members: 3, rules: .v7)
-        let seal = ControlPayload.seal(Seal(stateTable: .zero, voters: []))
+        let seal = ControlPayload.seal(nil)
         try stopped.followEvent("old")
         try stopped.follow(seal)
         try stopped.followCommand(
@@ -149,7 +149,7 @@ struct RaisingTests {
         if stage >= .sealed {
             for _ in 0..<2 {
                 try stopped.follow(.noOperation)
-                try stopped.follow(.seal(Seal(stateTable: .zero, voters: [])))
+                try stopped.follow(.seal(nil))
             }
         }
         if stage >= .stepOpen {

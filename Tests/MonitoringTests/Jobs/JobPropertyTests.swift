@@ -174,6 +174,14 @@ private struct JobPlay {
         }
     }
 
+    /// A mute excuses the due times within it from the monitor, while the page shows them as missed.
+    private func isExcusedByMute(_ problem: ScriptProblem, _ since: Timestamp) -> Bool {
+        let periods = bench.book.unjudged.periods[bench.book.monitors[0].id] ?? []
+        let earliestDue = since.advanced(byMicroseconds: -story.period * 1_000_000)
+        return problem == .overdue
+            && periods.contains { $0.cause == .quiet && $0.from <= since && earliestDue < $0.until }
+    }
+
     private mutating func checkPage() {
         let pages = Set(runs.keys.map(\.script)).map(page)
         let findings = pages.flatMap(\.findings)
@@ -185,7 +193,7 @@ private struct JobPlay {
         let recently = bench.wall.advanced(byMicroseconds: -MonitorPeriod.lookBack)
         for finding in findings
         where finding.dismissal == nil && finding.incidents.isEmpty && finding.since > recently
-            && coverage.waitsUntil == nil
+            && coverage.waitsUntil == nil && !isExcusedByMute(finding.problem, finding.since)
         {
             faults.append("\(finding.problem) on the page has no incident at \(bench.seconds)")
         }
