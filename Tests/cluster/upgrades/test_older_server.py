@@ -44,7 +44,7 @@ def until_logged(cluster, member, *texts):
 
 def until_printed(cluster, *words):
     def output():
-        text = cluster.run(*words, to=NEW_GATEWAY, code=None).output
+        text = " ".join(cluster.run(*words, to=NEW_GATEWAY, code=None).output.split())
         return REMEDY in text and text
 
     return until(output, TIMEOUT, f"{words} names the remedy", 0.2)
