@@ -372,5 +372,5 @@ def test_a_released_store_that_is_a_year_ahead_works_once_it_is_raised(start_clu
         cluster.run("target", "create", "pulse", "--kind", "json", input=pulse.url())
         cluster.binaries.clear()
         cluster.restart(1, "--heartbeat", "pulse", "--heartbeat-every-s", "1")
-        until(lambda: pulse.requests, TIMEOUT, "the heartbeat is sent")
         check_all(site, sessions)
+        until(lambda: pulse.requests, TIMEOUT, "the heartbeat is sent")

@@ -8,7 +8,7 @@ import itertools
 import pytest
 from support.breakpoints import Breakpoint
 from support.cluster import GATEWAY, TIMEOUT
-from support.harness import BINARY, until
+from support.harness import BINARY, accepts, until
 from support.load import Load, account_for
 from support.members import add_node, members
 from support.mixed_cluster import NEW, NODES, OLD, GrownStore, Mixed
@@ -235,6 +235,7 @@ def test_a_cluster_is_upgraded_while_a_host_is_down(start_cluster, release):
         cluster.stop(GATEWAY)
         cluster.binaries[GATEWAY] = BINARY
         cluster.start(GATEWAY)
+        until(lambda: accepts(cluster.port), TIMEOUT, "the gateway listens")
         if release == UNFINISHED:
             until(lambda: refuses_for_old_rules(cluster), TIMEOUT, "the gateway names the remedy")
         for node in (follower, leader):
@@ -248,9 +249,6 @@ def test_a_cluster_is_upgraded_while_a_host_is_down(start_cluster, release):
 
 
 def refuses_for_old_rules(cluster):
-    try:
-        response = cluster.ask("GET", "/v1/events?until=1")
-    except ConnectionRefusedError:
-        return False
+    response = cluster.ask("GET", "/v1/events?until=1")
     assert response.status == 503, response.body[:300]
     return b"start all members, or upgrade a voter" in response.body
