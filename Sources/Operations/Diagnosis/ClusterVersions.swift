@@ -33,8 +33,8 @@ extension ClusterExamination {
                     "The upgrade is not finished: the log has rules \(rules), and this release "
                     + "knows \(newestRules)."
                     + (obstacles.isEmpty ? "" : " " + obstacles.joined(separator: " ")),
-                meaning: "Until it is finished, you can roll back to the older release, and "
-                    + "new features are unavailable. Make a backup first: finishing cannot be undone.",
+                meaning: "Until it is finished, you can roll back to the release before this one, "
+                    + "but no further, and new features are unavailable. Make a backup first: finishing cannot be undone.",
                 command: daybook(obstacles.isEmpty ? "upgrade finish" : "upgrade status")))
     }
 
@@ -44,7 +44,8 @@ extension ClusterExamination {
             kind, node: id(node),
             problem: "\(title(node)) runs a release that is too old for a rolling upgrade.",
             meaning: "It cannot work with servers of this release, and its files are unharmed. "
-                + "To upgrade, \(PeerVersion.restartRemedy).",
+                + "To upgrade, \(PeerVersion.restartRemedy). Make a backup first: its release "
+                + "cannot open the store afterwards.",
             host: host(node), command: "")
     }
 

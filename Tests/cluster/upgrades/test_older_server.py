@@ -75,7 +75,7 @@ class TestOlderServer:
     def test_a_new_majority_names_the_old_node(self, old):
         upgrade(old, 2)
         until(lambda: old.post("new-majority", to=NEW_GATEWAY).status == 200, TIMEOUT, "an event is taken")
-        for words in (("status",), ("doctor",), ("doctor", "--can-stop", "3")):
+        for words in (("status",), ("doctor",), ("doctor", "--can-stop", "3"), ("upgrade", "status")):
             assert "too old for a rolling upgrade" in until_printed(old, *words)
         assert old.view(NEW_GATEWAY)[1]["protocol"] == 9
 

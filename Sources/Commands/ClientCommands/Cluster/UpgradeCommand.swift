@@ -85,7 +85,9 @@ package enum UpgradeCommand {
         }
         let (rules, newest, obstacles) = (upgrade.rules, upgrade.newestRules, upgrade.waitsFor)
         let next =
-            if view.leader == nil {
+            if let advice = LinkText.restartAdvice(view) {
+                [LinkText.sentence(advice)]
+            } else if view.leader == nil {
                 ["There is no leader, so the state of the upgrade is unknown."]
             } else if rules == newest {
                 obstacles.isEmpty
@@ -95,7 +97,7 @@ package enum UpgradeCommand {
             } else if obstacles.isEmpty {
                 [
                     "`daybook upgrade finish` gives it rules \(newest). Until then every node can "
-                        + "go back to the older release."
+                        + "go back to the release before this one, but no further."
                 ]
             } else {
                 ["For rules \(newest) it waits:"] + obstacles.map { "- " + $0 }
