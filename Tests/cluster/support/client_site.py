@@ -31,7 +31,11 @@ def close_web_port(host: Booted) -> None:
 
 def status(host: Booted) -> Any:
     """None without a response, as while an excluded host moves its port to loopback."""
-    return json.loads(host.run(f"daybook status --json {ADMINISTRATOR} || true") or "null")
+    output = host.run(f"daybook status --json {ADMINISTRATOR} || true")
+    if output.startswith("{"):
+        return json.loads(output)
+    print(f"status on {host.name}: {output}")
+    return None
 
 
 def until_found(host: Booted, name: str) -> Any:
