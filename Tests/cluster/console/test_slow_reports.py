@@ -57,7 +57,7 @@ def proxy(cluster):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             if self.path.startswith(state.held):
                 state.released.wait(HANG_SECONDS)
-            headers = [(name, self.headers[name]) for name in ("Authorization", "Content-Type")]
+            headers = [(name, self.headers[name]) for name in ("Authorization", "Content-Type", "Prefer")]
             headers = [(name, value) for name, value in headers if value]
             response = ask(cluster.gateway_port(), self.command, self.path, body, headers)
             content = response.body
@@ -70,7 +70,7 @@ def proxy(cluster):
             with contextlib.suppress(ConnectionError):
                 self.send_response(response.status)
                 for name, value in response.headers:
-                    if name == "content-type" or name.startswith("daybook-"):
+                    if name in ("content-type", "preference-applied") or name.startswith("daybook-"):
                         self.send_header(name, value)
                 self.send_header("Content-Length", str(len(content)))
                 self.end_headers()
