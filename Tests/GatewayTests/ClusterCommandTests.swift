@@ -1,5 +1,6 @@
 import Bytes
 import Diagnosis
+import JSON
 import Ledger
 import PeerWire
 import Records

@@ -1,4 +1,5 @@
 import Diagnosis
+import JSON
 import Ledger
 import Records
 import Testing
