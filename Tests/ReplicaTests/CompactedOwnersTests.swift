@@ -105,8 +105,10 @@ struct CompactedOwnersTests {
 
     // MARK: Stubs of rules 2, which name no writer
 
+    private struct NoOutputs: Error {}
+
     /// The leader of a raised log, in which `authors` had written one revision of `a` each, and a
-    /// step of `order` had begun under rules 2.
+    /// step of `order` was done under rules 2.
     private func raised(after order: CompactionOrder, authors: [Author]) throws -> ScriptedNode {
         var old = try ScriptedNode(members: 3, rules: .v2)
         for change in Author.creations { try old.followCommand(change) }
@@ -127,7 +129,13 @@ struct CompactedOwnersTests {
             policyVersion: old.replica.ledger.retention.version, timeBound: run.timeBound,
             generation: 1)
         try old.follow(.compact(step))
-        try #require(old.replica.ledger.retention.open?.keepsWriters == false)
+        let open = try #require(old.replica.ledger.retention.open)
+        try #require(!open.keepsWriters)
+        try old.follow(.noOperation)
+        guard case .made(let outputs, _)? = old.replica.archive.compacting.parts.first?.stage else {
+            throw NoOutputs()
+        }
+        try old.follow(.compactDone(compaction: open.index, outputs: outputs))
         // The first start finishes the step, and the second has nothing of its inputs in a cache.
         return try old.restartedAsLeader().restartedAsLeader()
     }

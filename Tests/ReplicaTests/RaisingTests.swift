@@ -120,12 +120,14 @@ struct RaisingTests {
 
     @Test func `a compaction by age completes after a long stop, and blames no clock`() throws {
         var stopped = try ScriptedNode(members: 3, rules: .v7)
-        let seal = ControlPayload.seal(nil)
         try stopped.followEvent("old")
-        try stopped.follow(seal)
+        // A run leaves the newest sealed segment alone.
+        for _ in 0..<2 {
+            try stopped.follow(.noOperation)
+            try stopped.follow(.seal(nil))
+        }
         try stopped.followCommand(
             .compact(CompactionOrder(policy: .newerThan, keptMicroseconds: 1, sealsFirst: false)))
-        try stopped.follow(seal)
         let run = try #require(stopped.replica.ledger.retention.run)
         let step = Records.Compaction(next: run, stopped.replica.log, now: stopped.now)
         try stopped.follow(.compact(try #require(step)))
@@ -169,7 +171,13 @@ struct RaisingTests {
         try stopped.followChange(.deleteUser(UserID(10)))
         #expect(stopped.disk.holds("ada@example.com"))
         var node = try stopped.restartedAsLeader()
-        try node.run { !$0.disk.holds("ada@example.com") }
+        // Searching all files in each round would take most of a minute.
+        var (looks, isGone) = (0, false)
+        try node.run { node in
+            looks += 1
+            if looks % 50 == 0 { isGone = !node.disk.holds("ada@example.com") }
+            return isGone
+        }
         #expect(node.disk.holds("bob@example.com"))
     }
 
