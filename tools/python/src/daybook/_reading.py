@@ -1,0 +1,173 @@
+"""Replays, subscriptions and searches."""
+
+import math
+import time
+import uuid
+from collections.abc import Generator, Iterable
+from datetime import datetime
+from typing import Any
+from urllib.parse import quote, urlencode
+
+from . import _json
+from ._errors import MayLack, Refused
+from ._rows import Cursor, Event, Restart, Row, read_row
+from ._transport import BROKEN, Transport, read_json, read_lines
+
+# A quiet stream has an empty line this often. Pages and searches are given as long.
+WAIT_SECONDS = 15
+
+_JSON = {"Content-Type": "application/json"}
+
+
+def _url(path: str, parameters: dict[str, Any]) -> str:
+    given = {name: value for name, value in parameters.items() if value is not None}
+    return f"{path}?{urlencode(given, quote_via=quote)}"
+
+
+def _events(rows: Iterable[dict[str, Any]], log: str) -> list[Event]:
+    origin = Cursor(log)
+    return [row for data in rows if isinstance(row := read_row(data, origin), Event)]
+
+
+class Reading:
+    """One call that reads. It reports each reason for missing events once."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+        self._reported: set[str] = set()
+
+    def replay(
+        self, cursor: Cursor, follow: bool, query: str | None, fields: str | None
+    ) -> Generator[Row, None, None]:
+        transport = self._transport
+        attempts = transport.attempts(math.inf if follow else None)
+        parameters: dict[str, Any] = {"q": query, "fields": fields, "follow": "true" if follow else None}
+        parameters |= {"removals": "true", "keep_alive": "true"}
+        while True:
+            path = _url("/v1/events", parameters | {"from": cursor.next})
+            headers = {"Prefer": "closing-row"} | ({"Daybook-Log": cursor.log} if cursor.log else {})
+            try:
+                response = transport.request(
+                    path, lambda stream: stream, None, headers, attempts, wait=WAIT_SECONDS
+                )
+            except Refused as error:
+                if error.status != "other-log" or not error.log:
+                    raise
+                cursor = Cursor(error.log)
+                yield Restart("restored", str(cursor))
+                continue
+            cursor, position = cursor._replace(log=response.headers["Daybook-Log"]), cursor.next
+            parameters["query_time"] = response.headers.get("Daybook-Query-Time")
+            self._report(response.headers.get("Daybook-May-Lack", "").replace(",", " ").split())
+            try:
+                row: Row | None = None
+                for rows in read_lines(response):
+                    attempts.reset()
+                    for data in rows:
+                        if "sequence" in data:
+                            position = data["sequence"] + 1
+                        elif data.get("replay") == "complete" and not follow:
+                            response.drain_conn()
+                            return
+                        if row := read_row(data, cursor):
+                            yield row
+                            if type(row) is Restart:
+                                break
+                    if type(row) is Restart:
+                        cursor, position = Cursor.parse(row.cursor), 0
+                        break
+                else:
+                    raise ValueError("the stream ended before it was complete")
+            except BROKEN as cause:
+                transport.broke_off(cause, attempts)
+            finally:
+                response.close()
+                response.release_conn()
+            cursor = cursor._replace(next=position)
+
+    def subscribe(
+        self, name: str, start: int | str | datetime, query: str | None, limit: int | None
+    ) -> Generator[list[Row], None, None]:
+        base, lease = f"/v1/subscriptions/{quote(name, safe='')}", uuid.uuid4().hex
+        path = _url(f"{base}/events", {"lease": lease, "limit": limit, "wait": WAIT_SECONDS})
+        settings = {"name": name, "from": start, "q": query, "removals": True}
+        is_first, is_waiting = True, False
+        while True:
+            try:
+                page, log = self._persist(path)
+            except Refused as error:
+                if error.status == "no-such-subscription" and error.log:
+                    # If it were created first, a crash here would leave the caller's copy stale.
+                    yield [Restart("missing", str(Cursor(error.log)))]
+                    self._persist("/v1/subscriptions", settings if is_first else settings | {"from": 0})
+                    is_first = False
+                elif error.status == "subscription-in-use":
+                    if not is_waiting:
+                        self._transport.report(error)
+                    is_waiting = True
+                    time.sleep(min(error._retry_after, 5) or 1)
+                else:
+                    raise
+                continue
+            if is_first and query is not None:
+                # The server refuses this if the subscription selects other events.
+                self._persist("/v1/subscriptions", settings, log)
+            is_first = is_waiting = False
+            self._report(page.get("may_lack", ()))
+            origin = Cursor(log)
+            if rows := [row for data in page.pop("events") if (row := read_row(data, origin))]:
+                yield rows
+            if "sequence" in page:
+                self._acknowledge(base, page, log)
+
+    def _acknowledge(self, base: str, page: dict[str, Any], log: str) -> None:
+        body = {name: page.get(name) for name in ("sequence", "lease", "generation")}
+        try:
+            self._persist(f"{base}/acknowledge", body, log)
+        except Refused as error:
+            if error.status == "subscription-in-use":
+                self._transport.report(error)
+            elif error.status not in ("subscription-reset", "other-log", "no-such-subscription"):
+                raise
+
+    def _persist(self, path: str, body: object = None, log: str | None = None) -> tuple[Any, str]:
+        """Repeats a subscription's request for as long as the cluster is unavailable."""
+        data, wait = (None, WAIT_SECONDS) if body is None else (_json.encode(body), 0)
+        headers = _JSON | {"Daybook-Log": log} if log else _JSON
+        attempts = self._transport.attempts(math.inf)
+        return self._transport.request(path, read_json, data, headers, attempts, wait=wait)
+
+    def revisions(self, unique_id: str, history: bool) -> list[Event]:
+        """The current revision of an event, or with `history` all. It has none if it is unknown."""
+        path = f"/api/v1/audit_events_fmp/{'history' if history else 'read'}"
+        try:
+            body, log = self._transport.request(
+                path, read_json, _json.encode({"unique_id": unique_id}), _JSON
+            )
+        except Refused as error:
+            if any(fault.get("message") in ("unknown id", "erased") for fault in error.errors):
+                return []
+            raise
+        self._report(body["data"].get("may_lack", ()))
+        return _events(body["data"]["results"] if history else [body["data"]], log)
+
+    def search(self, query: str | None) -> Generator[Event, None, None]:
+        page: dict[str, Any] = {"size": 1000}
+        headers = _JSON
+        while True:
+            request = _json.encode({"q": query, "page": page})
+            body, log = self._transport.request(
+                "/api/v1/audit_events_fmp/index", read_json, request, headers, wait=WAIT_SECONDS
+            )
+            self._report(body["data"].get("may_lack", ()))
+            yield from _events(body["data"]["results"], log)
+            if body["data"].get("next") is None:
+                return
+            page["after"], headers = body["data"]["next"], _JSON | {"Daybook-Log": log}
+
+    def _report(self, reasons: Iterable[str]) -> None:
+        if new := [reason for reason in reasons if reason not in self._reported]:
+            self._reported.update(new)
+            error = MayLack(f"The read may lack revisions that were {' or '.join(new)}")
+            error.reasons = new
+            self._transport.report(error)
