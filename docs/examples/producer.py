@@ -1,0 +1,11 @@
+"""Records an event and a job. While Daybook cannot be reached, they wait in the folder ./spool."""
+
+import daybook
+
+with daybook.Client(spool="spool") as client:
+    receipt = client.post({"script_name": "Open shop", "file_name": "Orders.fmp12"})
+    print(receipt.unique_id, "waits in the spool" if receipt.spooled else "is recorded")
+
+    with client.run("Import orders", file="Orders.fmp12") as run:
+        orders = ["A-17", "A-18", "A-19"]  # Your job goes here. An exception records the run as failed.
+        run.note({"rows": len(orders)})
