@@ -127,12 +127,38 @@ struct OpenAPITests {
         }
         #expect(Set(targets).count == targets.count)
         var schemas: [String: [UInt8]] = [:]
-        for (name, schema) in routes.flatMap(\.response.types).map(\.schema).flatMap(
-            \.components)
-        {
+        for (name, schema) in routes.flatMap(\.namedResponses).flatMap(\.schema.components) {
             let json = schema.json.jsonBytes
             #expect(schemas.updateValue(json, forKey: name) ?? json == json, "\(name)")
         }
+    }
+
+    @Test func `operations have short names of their own`() {
+        var names: [String: String] = [:]
+        for route in Router.standard.routes {
+            for method in route.methods {
+                names["\(method.name) \(route.path.template)"] = route.operationName(method)
+            }
+        }
+        #expect(Set(names.values).count == names.count)
+        #expect(Set(Route.chosenNames.values).isSubset(of: names.values))
+        let expected = [
+            "POST /api/v1/audit_events_fmp/create": "create_event",
+            "POST /api/v1/tokens/index": "list_tokens", "PUT /api/v1/users/update": "put_user",
+            "GET /v1/events": "replay_events", "HEAD /v1/events": "head_events",
+            "GET /v1/events/{unique_id}": "get_event", "POST /v1/sinks/{name}/pause": "pause_sink",
+            "DELETE /v1/case-holds/{name}": "delete_case_hold", "POST /ping/{ping}": "post_ping",
+        ]
+        for (target, name) in expected { #expect(names[target] == name, "\(target)") }
+    }
+
+    @Test func `one of several objects has the members of all, and requires the common ones`() {
+        let schema: Schema = .either([
+            .named("A", .object([.required("a", .flag), .required("b", .flag)])),
+            .object([.required("c", .flag), .optional("b", .flag), .required("a", .flag)]),
+        ])
+        #expect(schema.members.map(\.name) == ["a", "b", "c"])
+        #expect(schema.members.filter(\.isRequired).map(\.name) == ["a"])
     }
 
     /// A new resource belongs here or in `Permission.isOfCluster`: somebody has to decide.

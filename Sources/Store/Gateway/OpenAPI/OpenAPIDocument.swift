@@ -12,10 +12,8 @@ package enum OpenAPIDocument {
         + "`Daybook-Ignored-Parameters`, unless the request has `strict=true`. "
         + "Lengths count bytes of UTF-8. "
         + "A session acts for the application in the header `Daybook-Application`, if there is one. "
-        + logDescription
-    private static let logDescription: String =
-        "Every response names its log in the header `Daybook-Log`, and a restore makes a new log. "
-        + "Any request may send the header back, and gets 409 `other-log` from any other log."
+        + "Every response names its log in the header `Daybook-Log`, and a restore makes a new log. "
+        + "Later releases may add members to responses, and words to an `x-extensible-enum`."
 
     /// The document, as JSON.
     package static func json(version: String, routes: [Route]) -> [UInt8] {
@@ -47,24 +45,17 @@ package enum OpenAPIDocument {
     private static func components(_ routes: [Route]) -> JSONObject {
         let used: [Schema] =
             [Problem.schema] + Envelope.refusalCodes.map(Envelope.schema(refusal:))
-            + routes.flatMap { $0.response.types.map(\.schema) }
+            + routes.flatMap { $0.namedResponses.map(\.schema) }
         var schemas: JSONObject = [:]
         var names: Set<String> = []
         for (name, schema) in used.flatMap(\.components) where names.insert(name).inserted {
             schemas.add(name, schema.json)
         }
-        let log: JSONObject = [
-            "name": "Daybook-Log", "in": "header", "description": logDescription,
-            "schema": Schema.text().json,
-        ]
         let schemes: JSONObject = [
             "bearer": JSONObject(["type": "http", "scheme": "bearer"]),
             "token": JSONObject(["type": "apiKey", "in": "query", "name": "token"]),
         ]
-        return [
-            "schemas": schemas, "parameters": JSONObject(["Daybook-Log": log]),
-            "securitySchemes": schemes,
-        ]
+        return ["schemas": schemas, "securitySchemes": schemes]
     }
 }
 
@@ -79,27 +70,17 @@ private struct Operation {
         let needs = route.permission.map { "Needs `\($0.resource)/\($0.action)`." }
         let query = route.query + [NativeParameter.strict]
         return [
-            "operationId": identifier, "summary": route.summary, "description": needs,
+            "operationId": route.operationName(method), "summary": route.summary,
+            "description": needs,
             // Only one: generators repeat an operation for each tag, which Go does not compile.
-            "tags": [resource],
+            "tags": [route.tag],
             "x-streaming": route.options.contains(.streaming) ? true : nil,
             "x-recorded": route.isRecorded ? true : nil,
             "x-destructive": route.options.contains(.destructive) ? true : nil,
-            "security": security, "parameters": query.map(Self.parameter), "requestBody": body,
+            "security": security, "parameters": query.map(Self.parameter) + [Self.logParameter],
+            "requestBody": body,
             "responses": responses,
         ]
-    }
-
-    private var identifier: String {
-        let one = route.path.hasParameter ? " one" : ""
-        let path: [UInt8] = route.path.prefix + Array(one.utf8) + route.path.suffix
-        let words = "\(method.name.lowercased()) \(String(decoding: path, as: UTF8.self))"
-        return words.split { !$0.isLetter && !$0.isNumber && $0 != "_" }.joined(separator: "_")
-    }
-
-    private var resource: String {
-        let parts = route.path.template.split(separator: "/").map(String.init)
-        return isCompatible ? parts[2] : parts.count > 1 ? parts[1] : parts[0]
     }
 
     private var security: [JSONObject] {
@@ -109,6 +90,12 @@ private struct Operation {
     }
 
     // MARK: What is sent
+
+    private static let logParameter: JSONObject = [
+        "name": "Daybook-Log", "in": "header",
+        "description": "the log that an earlier response named; any other gives 409 `other-log`",
+        "schema": Schema.text().json,
+    ]
 
     private static func parameter(_ parameter: NativeParameter) -> JSONObject {
         [
@@ -130,7 +117,7 @@ private struct Operation {
         case .events:
             // Generated clients take the first schema, and send it as JSON whatever its media type.
             content = [
-                ("application/json", .array(.object([], isOpen: true))),
+                ("application/json", .array(.parameters([]))),
                 ("application/x-ndjson", .text()),
             ]
         }
@@ -139,12 +126,12 @@ private struct Operation {
 
     /// The parameters of the body. The token may come by header, so that none has to be there.
     private var parameters: Schema {
-        .object(
+        .parameters(
             route.parameters.map { parameter in
                 .init(
                     name: parameter.name.text, schema: parameter.schema,
                     isRequired: parameter.isRequired && parameter.name != .token)
-            }, isOpen: true)
+            })
     }
 
     private static func mediaTypes(_ content: [(mediaType: String, schema: Schema)]) -> JSONObject {
@@ -177,11 +164,11 @@ private struct Operation {
 
     private func content(_ code: Int) -> [(mediaType: String, schema: Schema)] {
         if code == 200 || code == 503 && route.options.contains(.unreadyLikeSuccess) {
-            return route.response.types
+            return route.namedResponses
         }
         let problem = ("application/problem+json", Problem.schema)
         if route.hasLines(code) {
-            return route.response.types + (code == 422 ? [] : [problem])
+            return route.namedResponses + (code == 422 ? [] : [problem])
         }
         guard isCompatible, Envelope.refusalCodes.contains(code) else { return [problem] }
         let refusal = ("application/json", Envelope.schema(refusal: code))
@@ -258,13 +245,12 @@ extension RouteParameter {
         case .text(let limit, let isName): isName ? .name(limit) : .text(limit)
         case .flag: .flag
         case .integer: .integer(0...UInt64(Int64.max))
-        case .texts: .either([.array(.text(255)), .text(255)])
-        case .filters:
-            .either([.array(.text(GatewayLimits.filterBytes)), .text(GatewayLimits.filterBytes)])
+        case .texts: .array(.text(255))
+        case .filters: .array(.text(GatewayLimits.filterBytes))
         case .values: .array(.any)
-        case .view, .rowView: .words(kind.viewNames ?? [])
+        case .view, .rowView: .choice(kind.viewNames ?? [])
         case .time: .text(Limits.wordedTimeBytes)
-        case .moment: .either([.text(64), .integer(0...UInt64(Int64.max))])
+        case .moment: .text(64)
         }
     }
 }
@@ -273,11 +259,10 @@ extension NativeParameter {
     var schema: Schema {
         switch kind {
         case .text: .text()
-        case .time: .text(64)
-        case .moment: .either([.text(64), .integer(0...(.max >> 2))])
+        case .time, .moment: .text(64)
         case .flag: .flag
         case .number(let limit): .integer(0...limit)
-        case .words(let words): .words(words)
+        case .words(let words): .choice(words)
         }
     }
 }

@@ -49,12 +49,14 @@ extension Schema {
                     "suspended_by": .nullable(.words(["restore", "upgrade"])),
                 ])
         case is SinkView:
-            derive(
-                value,
-                [
-                    "kind": .words(Sink.Kind.allCases.map(\.slug)), "removals": .constant(true),
-                    "state": .words(["delivering", "waiting", "failing", "paused"]),
-                ])
+            .named(
+                "Sink",
+                derive(
+                    value,
+                    [
+                        "kind": .words(Sink.Kind.allCases.map(\.slug)), "removals": .constant(true),
+                        "state": .words(["delivering", "waiting", "failing", "paused"]),
+                    ]))
         case is CertificateView: derive(value, ["days_left": .number])
         case is DoubtedSettingView: derive(value, ["setting": .words(["date_order", "time_zone"])])
         case is SlowReportsView:

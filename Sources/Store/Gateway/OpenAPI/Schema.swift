@@ -2,6 +2,9 @@ import JSON
 
 /// A JSON Schema (2020-12, as OpenAPI 3.1 has it), as far as the gateway's answers and parameters
 /// need one.
+///
+/// It is published in the plainest form, which generators can translate and which later releases
+/// still fit. Keywords with `x-` keep the exact form, and the tests hold responses to that.
 indirect enum Schema: Sendable {
     case any
     /// A string of at most so many characters.
@@ -11,8 +14,10 @@ indirect enum Schema: Sendable {
     /// RFC 3339.
     case time
     case hexadecimal(Int)
-    /// One of these strings.
+    /// In a response, one of these strings. A later release may add more.
     case words([String])
+    /// In a request, one of these strings.
+    case choice([String])
     case integer(ClosedRange<UInt64> = 0...(.max))
     case signedInteger
     case number
@@ -20,8 +25,13 @@ indirect enum Schema: Sendable {
     case constant(Bool)
     case code(Int)
     case array(Schema)
+    /// An object in a response. `isOpen`: this release already sends more than these members.
     case object([Member], isOpen: Bool = false)
-    case null
+    /// An object in a request.
+    case parameters([Member])
+    case nullable(Schema)
+    /// One of these objects. It is published as one object with the members of all, so members
+    /// of the same name need the same type.
     case either([Schema])
     /// A schema that stands once under `components/schemas`, and is referred to by its name.
     case named(String, Schema)
@@ -38,8 +48,6 @@ indirect enum Schema: Sendable {
         var isRequired = true
     }
 
-    static func nullable(_ schema: Schema) -> Schema { .either([schema, .null]) }
-
     /// The id of a token, session or user.
     static let id: Schema = .hexadecimal(16)
     static let reach: Schema = .words(["own", "all"])
@@ -48,12 +56,31 @@ indirect enum Schema: Sendable {
     var components: [(name: String, schema: Schema)] {
         switch self {
         case .named(let name, let schema): [(name, schema)] + schema.components
-        case .array(let schema), .base64(let schema): schema.components
+        case .array(let schema), .base64(let schema), .nullable(let schema): schema.components
         case .either(let schemas): schemas.flatMap(\.components)
-        case .object(let members, _): members.flatMap(\.schema.components)
-        case .any, .text, .name, .time, .hexadecimal, .words, .integer, .number, .flag, .constant,
-            .code, .null, .binary, .lines, .signedInteger:
+        case .object(let members, _), .parameters(let members):
+            members.flatMap(\.schema.components)
+        case .any, .text, .name, .time, .hexadecimal, .words, .choice, .integer, .number, .flag,
+            .constant, .code, .binary, .lines, .signedInteger:
             []
+        }
+    }
+
+    /// The members of an object. One of several objects requires only those that all require.
+    var members: [Member] {
+        switch self {
+        case .object(let members, _), .parameters(let members): return members
+        case .named(_, let schema): return schema.members
+        case .either(let schemas):
+            let all = schemas.flatMap(\.members)
+            var seen: Set<String> = []
+            return all.filter { seen.insert($0.name).inserted }.map { member in
+                let requiring = all.count { $0.name == member.name && $0.isRequired }
+                return Member(
+                    name: member.name, schema: member.schema, isRequired: requiring == schemas.count
+                )
+            }
+        default: return []
         }
     }
 }
@@ -70,55 +97,83 @@ extension Schema.Member {
 
 extension Schema {
     var json: JSONObject {
+        if case .named(let name, _) = self { return ["$ref": "#/components/schemas/\(name)"] }
+        var json: JSONObject = ["type": typeName]
+        if case .nullable = self, let typeName { json = ["type": [typeName, "null"]] }
+        json += keywords
+        return json
+    }
+
+    private var typeName: String? {
         switch self {
-        case .any: [:]
-        case .text(let limit): ["type": "string", "maxLength": limit]
-        case .name(let limit):
-            ["type": "string", "maxLength": limit, "pattern": "^[^\\x00-\\x1f\\x7f]*$"]
-        case .time: ["type": "string", "format": "date-time"]
-        case .hexadecimal(let digits): ["type": "string", "pattern": "^[0-9a-f]{\(digits)}$"]
-        case .words(let words): ["type": "string", "enum": words]
-        case .signedInteger: ["type": "integer", "format": "int64"]
-        case .integer(let range): Self.json(ofIntegerIn: range)
-        case .number: ["type": "number", "format": "double"]
-        case .flag: ["type": "boolean"]
-        // For a boolean `const`, openapi-python-client writes code that does not parse.
-        case .constant(let value): ["type": "boolean", "enum": [value]]
-        case .binary: ["type": "string", "format": "binary"]
-        // openapi-generator's Python client reads NDJSON only as bytes, and openapi-python-client
-        // only as a string. This spelling is bytes to the first and a string to the second.
-        case .lines: ["type": "string", "contentMediaType": "application/octet-stream"]
-        case .code(let code): ["const": code]
-        case .null: ["type": "null"]
-        case .named(let name, _): ["$ref": "#/components/schemas/\(name)"]
-        case .array(let element): ["type": "array", "items": element.json]
-        case .either(let schemas): ["anyOf": schemas.map(\.json)]
-        case .base64(let content):
-            [
-                "type": "string", "contentEncoding": "base64",
-                "contentMediaType": "application/json", "contentSchema": content.json,
-            ]
-        case .object(let members, let isOpen): Self.json(ofObjectWith: members, isOpen: isOpen)
+        case .any: nil
+        case .text, .name, .time, .hexadecimal, .words, .choice, .base64, .binary, .lines: "string"
+        case .integer, .signedInteger, .code: "integer"
+        case .number: "number"
+        case .flag, .constant: "boolean"
+        case .array: "array"
+        case .object, .parameters, .either: "object"
+        case .nullable(let schema), .named(_, let schema): schema.typeName
         }
     }
 
-    private static func json(ofIntegerIn range: ClosedRange<UInt64>) -> JSONObject {
+    /// All that it says besides its type.
+    private var keywords: JSONObject {
+        switch self {
+        case .any, .flag: [:]
+        case .text(let limit): ["maxLength": limit]
+        case .name(let limit): ["maxLength": limit, "pattern": "^[^\\x00-\\x1f\\x7f]*$"]
+        case .time: ["format": "date-time"]
+        case .hexadecimal(let digits): ["pattern": "^[0-9a-f]{\(digits)}$"]
+        // Generated clients fail on a response with a word that an `enum` lacks.
+        case .words(let words): ["x-extensible-enum": words]
+        case .choice(let words): ["enum": words]
+        case .signedInteger: ["format": "int64"]
+        case .integer(let range): Self.keywords(ofIntegerIn: range)
+        case .number: ["format": "double"]
+        // For a boolean with `const` or `enum`, generators write code that does not compile.
+        case .constant(let value): ["x-const": value]
+        case .code(let code): ["x-const": code]
+        case .binary: ["format": "binary"]
+        // openapi-generator's Python client reads NDJSON only as bytes, and openapi-python-client
+        // only as a string. This spelling is bytes to the first and a string to the second.
+        case .lines: ["contentMediaType": "application/octet-stream"]
+        case .nullable(let schema), .named(_, let schema): schema.keywords
+        case .array(let element): ["items": element.json]
+        case .base64(let content):
+            [
+                "contentEncoding": "base64", "contentMediaType": "application/json",
+                "contentSchema": content.json,
+            ]
+        case .parameters: memberKeywords(and: [:])
+        case .object(let members, _) where members.isEmpty: [:]
+        // `true` is the default, but without it openapi-generator's Go client refuses new members.
+        case .object(_, let isOpen):
+            memberKeywords(and: ["additionalProperties": true, "x-partial": isOpen ? true : nil])
+        // Of `anyOf`, the Swift generator makes one type that requires the members of all.
+        case .either(let schemas):
+            memberKeywords(and: ["additionalProperties": true, "x-variants": schemas.map(\.json)])
+        }
+    }
+
+    private static func keywords(ofIntegerIn range: ClosedRange<UInt64>) -> JSONObject {
         // Without a format, generated clients use 32 bits.
         let isWide = range.upperBound > UInt64(Int32.max)
         return [
-            "type": "integer", "format": isWide ? "int64" : nil, "minimum": range.lowerBound,
+            "format": isWide ? "int64" : nil, "minimum": range.lowerBound,
             "maximum": range.upperBound < UInt64.max ? range.upperBound : nil,
         ]
     }
 
-    private static func json(ofObjectWith members: [Member], isOpen: Bool) -> JSONObject {
+    private func memberKeywords(and more: JSONObject) -> JSONObject {
         var properties: JSONObject = [:]
         for member in members { properties.add(member.name, member.schema.json) }
         let required = members.filter(\.isRequired).map(\.name)
-        return [
-            "type": "object", "properties": members.isEmpty ? nil : properties,
+        var keywords: JSONObject = [
+            "properties": properties.isEmpty ? nil : properties,
             "required": required.isEmpty ? nil : required,
-            "additionalProperties": isOpen ? nil : false,
         ]
+        keywords += more
+        return keywords
     }
 }

@@ -5,7 +5,8 @@ import Records
 /// The response to a command of a compatible route that the leader has carried out.
 package enum CommandResponse {
     /// The `data` of a command that has no object to show.
-    static let changedSchema: Schema = .object([.required("changed", .constant(true))])
+    static let changedSchema: Schema = .named(
+        "Changed", .object([.required("changed", .constant(true))]))
 
     /// A reply that does not match the command is an internal error, and none of it is shown.
     package static func done(

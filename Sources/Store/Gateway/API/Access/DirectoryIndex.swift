@@ -45,11 +45,12 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
         _ resource: String, summary: String, options: Route.Options = [], row: Schema
     ) -> Route {
         let short: Schema = .object([.required(attributes[0].name, .text())])
+        let name = "Listed" + resource.prefix(1).uppercased() + resource.dropFirst().dropLast()
         return Route(
             compatible: resource, "index", summary: summary, parameters: RouteParameter.index,
             options: options,
             data: .object([
-                .required("results", .array(.either([row, short]))),
+                .required("results", .array(.named(name, .either([row, short])))),
                 .optional("count", .integer()), .optional("next", .text()),
             ])
         ) { request, bytes, state, _ throws(Refusal) in

@@ -4,10 +4,12 @@ import Records
 
 /// The members of the cluster as JSON.
 enum MemberJSON {
-    static let reportSchema: Schema = .object([
-        .required("entry", .integer()), .required("voters", .integer()),
-        .required("members", .array(schema)), MadeTokens.endedMember, MadeTokens.member,
-    ])
+    static let reportSchema: Schema = .named(
+        "Membership",
+        .object([
+            .required("entry", .integer()), .required("voters", .integer()),
+            .required("members", .array(schema)), MadeTokens.endedMember, MadeTokens.member,
+        ]))
 
     private static let schema: Schema = .named(
         "Member",

@@ -34,10 +34,12 @@ package enum EventRoutes {
     static let history: Route = .init(
         compatible: "audit_events_fmp", "history", summary: "Read all revisions of an event",
         parameters: [uniqueID],
-        data: .object([
-            .required("results", .array(EventJSON.schema)),
-            .optional("may_lack", MissingEvents.schema),
-        ])
+        data: .named(
+            "History",
+            .object([
+                .required("results", .array(EventJSON.schema)),
+                .optional("may_lack", MissingEvents.schema),
+            ]))
     ) { request, bytes, state, _ throws(Refusal) in
         .read(try ReadPlan.compatible(&request, bytes, history: true, state))
     }

@@ -11,10 +11,12 @@ extension MissingEvents {
 
 extension ExpiryHorizon {
     /// The schema of the member `expired`.
-    static let schema: Schema = .object([
-        .required("before_sequence", .integer()), .required("recorded_through", .time),
-        .optional("in_period", .flag),
-    ])
+    static let schema: Schema = .named(
+        "ExpiryHorizon",
+        .object([
+            .required("before_sequence", .integer()), .required("recorded_through", .time),
+            .optional("in_period", .flag),
+        ]))
 
     func headers(_ missing: MissingEvents) -> [(StaticString, String)] {
         let outside: (StaticString, String) = ("Daybook-Expired-In-Period", "false")

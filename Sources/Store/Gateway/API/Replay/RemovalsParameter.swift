@@ -14,10 +14,13 @@ enum RemovalsParameter {
         .required("sequence", .integer()), .required("recorded_at", .time),
         .optional(
             "removal",
-            .object([
-                .required("reason", .text()), .required("sequences", .array(.array(.integer()))),
-            ])),
-        .optional("restart", .object([.required("reason", .text())])),
+            .named(
+                "Removal",
+                .object([
+                    .required("reason", .text()),
+                    .required("sequences", .array(.array(.integer()))),
+                ]))),
+        .optional("restart", .named("Restart", .object([.required("reason", .text())]))),
     ])
 
     /// Refuses a replay that cannot have the rows, or whose position may be from before a restore.

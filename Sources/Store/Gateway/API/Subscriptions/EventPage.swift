@@ -11,13 +11,20 @@ package struct EventPage: Sendable {
     /// Seconds: a lease is good for that long when a page is asked for.
     static let longestWait: UInt64 = 30
 
-    static let schema: Schema = .object([
-        .required("events", .array(.either([EventJSON.schema, RemovalsParameter.rowSchema]))),
-        .optional("sequence", .integer()),
-        .optional("expired", ExpiryHorizon.schema), .required("lease", .hexadecimal(32)),
-        .required("generation", .integer()), .required("caught_up", .flag),
-        .optional("may_lack", MissingEvents.schema),
-    ])
+    static let schema: Schema = .named(
+        "SubscriptionPage",
+        .object([
+            .required(
+                "events",
+                .array(
+                    .named(
+                        "SubscriptionRow", .either([EventJSON.schema, RemovalsParameter.rowSchema]))
+                )),
+            .optional("sequence", .integer()),
+            .optional("expired", ExpiryHorizon.schema), .required("lease", .hexadecimal(32)),
+            .required("generation", .integer()), .required("caught_up", .flag),
+            .optional("may_lack", MissingEvents.schema),
+        ]))
 
     let reader: Identifier
     private let generation: RowGeneration

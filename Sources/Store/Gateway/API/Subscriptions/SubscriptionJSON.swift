@@ -5,16 +5,19 @@ import Records
 
 /// Subscriptions as JSON.
 enum SubscriptionJSON {
-    static let schema: Schema = .object([
-        .required("name", .text()), .required("application", .text()),
-        .required("filters", .array(.text())), .optional("search.term", .text()),
-        .optional("q", .text()), .optional("hint", .text()),
-        .required("reach", .reach), .required("made_by", .text()), .required("created_at", .time),
-        .required("next_sequence", .integer()), .optional("read_until", .time),
-        .optional("behind", .integer()), .optional("removals", .constant(true)),
-        .optional("oldest_unread_at", .nullable(.time)),
-        .optional("oldest_unread_age_seconds", .integer()),
-    ])
+    static let schema: Schema = .named(
+        "Subscription",
+        .object([
+            .required("name", .text()), .required("application", .text()),
+            .required("filters", .array(.text())), .optional("search.term", .text()),
+            .optional("q", .text()), .optional("hint", .text()),
+            .required("reach", .reach), .required("made_by", .text()),
+            .required("created_at", .time),
+            .required("next_sequence", .integer()), .optional("read_until", .time),
+            .optional("behind", .integer()), .optional("removals", .constant(true)),
+            .optional("oldest_unread_at", .nullable(.time)),
+            .optional("oldest_unread_age_seconds", .integer()),
+        ]))
 
     static let listSchema: Schema = .object([.required("subscriptions", .array(schema))])
 

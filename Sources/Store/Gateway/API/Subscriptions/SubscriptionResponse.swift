@@ -6,7 +6,8 @@ package import Records
 /// Responses that subscriptions and sinks share.
 package enum SubscriptionResponse {
     static let deleted: Response = .json(["deleted": true])
-    static let deletedSchema: Schema = .object([.required("deleted", .constant(true))])
+    static let deletedSchema: Schema = .named(
+        "Deleted", .object([.required("deleted", .constant(true))]))
 
     /// The subscription or sink as the directory has it now.
     package static func current(

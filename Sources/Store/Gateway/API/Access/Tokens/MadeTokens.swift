@@ -8,10 +8,12 @@ enum MadeTokens {
     static let endedMember: Schema.Member = .optional("ended_tokens", listSchema)
 
     private static let listSchema: Schema = .array(
-        .object([
-            .required("id", .id), .required("name", .text()), .required("kind", .text()),
-            .required("application", .text()),
-        ]))
+        .named(
+            "MadeToken",
+            .object([
+                .required("id", .id), .required("name", .text()), .required("kind", .text()),
+                .required("application", .text()),
+            ])))
 
     /// nil if a token made it, or its maker is not known.
     private static func user(whoMade token: TokenRow) -> UserID? {

@@ -6,16 +6,22 @@ extension EventExport {
     static let schema: Schema = .object([
         .required(
             "events",
-            .array(.either([EventJSON.schema, EventJSON.administration, EventJSON.expired]))),
+            .array(
+                .named(
+                    "ExportRow",
+                    .either([EventJSON.schema, EventJSON.administration, EventJSON.expired])))),
         .required(
             "export",
-            .object([
-                .required("rows", .integer()), .optional("first_sequence", .integer()),
-                .optional("last_sequence", .integer()), .optional("left_out", LeftOut.schema),
-                .optional("erasures_counted", .flag), .optional("expired", ExpiryHorizon.schema),
-                .optional("may_lack", MissingEvents.schema),
-                .optional("query", .text()), .optional("query_time", .time),
-            ])),
+            .named(
+                "ExportTotals",
+                .object([
+                    .required("rows", .integer()), .optional("first_sequence", .integer()),
+                    .optional("last_sequence", .integer()), .optional("left_out", LeftOut.schema),
+                    .optional("erasures_counted", .flag),
+                    .optional("expired", ExpiryHorizon.schema),
+                    .optional("may_lack", MissingEvents.schema),
+                    .optional("query", .text()), .optional("query_time", .time),
+                ]))),
     ])
 }
 

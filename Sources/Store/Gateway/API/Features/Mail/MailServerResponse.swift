@@ -4,13 +4,16 @@ import Records
 
 /// Responses about the mail server.
 package enum MailServerResponse {
-    static let schema: Schema = .object([
-        .required("configured", .flag), .optional("server", .text()), .optional("from", .text()),
-        .optional("user", .text()), .optional("password_readable", .flag),
-        .optional("insecure_plain", .flag), .optional("flags_server", .text()),
-        .optional("flags_from", .text()), .optional("problem", .text()),
-        .optional("last_delivery", LastDeliveryJSON.schema),
-    ])
+    static let schema: Schema = .named(
+        "MailServer",
+        .object([
+            .required("configured", .flag), .optional("server", .text()),
+            .optional("from", .text()),
+            .optional("user", .text()), .optional("password_readable", .flag),
+            .optional("insecure_plain", .flag), .optional("flags_server", .text()),
+            .optional("flags_from", .text()), .optional("problem", .text()),
+            .optional("last_delivery", LastDeliveryJSON.schema),
+        ]))
 
     package static func settings(_ state: GatewayState) -> Response {
         var object: JSONObject = ["configured": state.directory?.mailServer != nil]

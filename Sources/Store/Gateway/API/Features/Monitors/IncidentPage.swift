@@ -12,17 +12,20 @@ struct IncidentPage: SliceReport {
         .optional("next", .integer()), .optional("damaged", .flag),
     ])
 
-    private static let incidentSchema: Schema = .object([
-        .required("id", .integer()), .required("monitor", .text()),
-        .required("problem", .words(ScriptProblem.allCases.map(\.slug))),
-        .required("state", .words(["open", "closed"])), .required("opened_at", .time),
-        .optional("closed_at", .time),
-        .optional("ending", .words(IncidentEnding.allCases.map(\.slug))),
-        .optional("notified_at", .time), .optional("due_at", .time), .optional("count", .integer()),
-        .optional("usual_seconds", .number), .optional("limit_seconds", .number),
-        .optional("recent_seconds", .number), .optional("run", RunJSON.schema),
-        .optional("closing_run", RunJSON.schema),
-    ])
+    private static let incidentSchema: Schema = .named(
+        "Incident",
+        .object([
+            .required("id", .integer()), .required("monitor", .text()),
+            .required("problem", .words(ScriptProblem.allCases.map(\.slug))),
+            .required("state", .words(["open", "closed"])), .required("opened_at", .time),
+            .optional("closed_at", .time),
+            .optional("ending", .words(IncidentEnding.allCases.map(\.slug))),
+            .optional("notified_at", .time), .optional("due_at", .time),
+            .optional("count", .integer()),
+            .optional("usual_seconds", .number), .optional("limit_seconds", .number),
+            .optional("recent_seconds", .number), .optional("run", RunJSON.schema),
+            .optional("closing_run", RunJSON.schema),
+        ]))
 
     private let incidents: [Incident]
     private let hasMore: Bool

@@ -11,24 +11,28 @@ struct MonitorJSON {
     /// Due times that a monitor with a cron schedule shows.
     private static let dueTimeCount: Int = 3
 
-    static let schema: Schema = .object([
-        .required("name", .text()), .optional("application", .text()), .required("query", .text()),
-        .required("failed_query", .text()),
-        .required("per", .words(MonitorRule.Grouping.all.map(\.slug))), .optional("cron", .text()),
-        .optional("time_zone", .text()), .optional("interval_seconds", .integer()),
-        .required("observed_schedule", .flag), .optional("grace_seconds", .integer()),
-        .optional("max_duration_seconds", .integer()), .required("failures", .integer()),
-        .required("misses", .integer()), .required("hung", .flag), .required("slower", .flag),
-        .required("targets", .array(.text())), .optional("from", .text()),
-        .optional("reminder_seconds", .integer()), .required("include_notes", .flag),
-        .required("id", .integer()), .required("reach", .reach), .required("created_at", .time),
-        .required("changed_at", .time), .optional("muted_until", .time),
-        .required("open_incidents", .integer()), .optional("time_zone_in_effect", .text()),
-        .optional("mail_deliveries", LastDeliveryJSON.mailSchema),
-        .optional("next_due", .array(.time)), .optional("error", .text()),
-        .optional("watches", coverageSchema), .optional("hint", .text()),
-        .optional("quiet_times", .array(QuietTimeJSON.schema)), .optional("warning", .text()),
-    ])
+    static let schema: Schema = .named(
+        "Monitor",
+        .object([
+            .required("name", .text()), .optional("application", .text()),
+            .required("query", .text()),
+            .required("failed_query", .text()),
+            .required("per", .words(MonitorRule.Grouping.all.map(\.slug))),
+            .optional("cron", .text()),
+            .optional("time_zone", .text()), .optional("interval_seconds", .integer()),
+            .required("observed_schedule", .flag), .optional("grace_seconds", .integer()),
+            .optional("max_duration_seconds", .integer()), .required("failures", .integer()),
+            .required("misses", .integer()), .required("hung", .flag), .required("slower", .flag),
+            .required("targets", .array(.text())), .optional("from", .text()),
+            .optional("reminder_seconds", .integer()), .required("include_notes", .flag),
+            .required("id", .integer()), .required("reach", .reach), .required("created_at", .time),
+            .required("changed_at", .time), .optional("muted_until", .time),
+            .required("open_incidents", .integer()), .optional("time_zone_in_effect", .text()),
+            .optional("mail_deliveries", LastDeliveryJSON.mailSchema),
+            .optional("next_due", .array(.time)), .optional("error", .text()),
+            .optional("watches", coverageSchema), .optional("hint", .text()),
+            .optional("quiet_times", .array(QuietTimeJSON.schema)), .optional("warning", .text()),
+        ]))
 
     static let coverageSchema: Schema = .named(
         "MonitorCoverage",

@@ -7,27 +7,33 @@ import Times
 /// The response of `audit_events_fmp/counts`.
 struct CountsResponse {
     private static let buckets: Schema = .array(
-        .object(
-            [.required("time", .text())] + SumJSON.members(isBucket: true) + [
-                .optional("start", .time), .optional("end", .time),
-            ]))
+        .named(
+            "CountBucket",
+            .object(
+                [.required("time", .text())] + SumJSON.members(isBucket: true) + [
+                    .optional("start", .time), .optional("end", .time),
+                ])))
     private static let groups: Schema = .array(
-        .object(
-            [.required("value", .text())] + SumJSON.members(isBucket: false) + [
-                .optional("buckets", buckets)
-            ]))
+        .named(
+            "CountGroup",
+            .object(
+                [.required("value", .text())] + SumJSON.members(isBucket: false) + [
+                    .optional("buckets", buckets)
+                ])))
     private static let names: [String] = CountRequest.attributes.map(\.name)
 
-    static let schema: Schema = .object(
-        SumJSON.members(isBucket: false) + [
-            .optional("values", .object(names.map { .optional($0, groups) })),
-            .optional("others", .object(names.map { .optional($0, .integer()) })),
-            .optional("buckets", buckets),
-            .required("complete", .flag), .optional("searched", SearchResponse.searchedSchema),
-            .optional("too_many_values", .array(.text())), AsOfParameter.member,
-            .optional("expired", ExpiryHorizon.schema),
-            .optional("may_lack", MissingEvents.schema),
-        ])
+    static let schema: Schema = .named(
+        "Counts",
+        .object(
+            SumJSON.members(isBucket: false) + [
+                .optional("values", .object(names.map { .optional($0, groups) })),
+                .optional("others", .object(names.map { .optional($0, .integer()) })),
+                .optional("buckets", buckets),
+                .required("complete", .flag), .optional("searched", SearchResponse.searchedSchema),
+                .optional("too_many_values", .array(.text())), AsOfParameter.member,
+                .optional("expired", ExpiryHorizon.schema),
+                .optional("may_lack", MissingEvents.schema),
+            ]))
 
     private let aggregate: Aggregate
     private let request: CountRequest

@@ -6,14 +6,23 @@ package import Records
 
 /// The response to a finished `SearchRun`.
 package enum SearchResponse {
-    static let schema: Schema = .object([
-        .required("results", .array(.either([EventJSON.schema, EventJSON.summary]))),
-        .optional("count", .integer()), .required("complete", .flag), .optional("next", .text()),
-        .optional("searched", searchedSchema), .optional("expired", ExpiryHorizon.schema),
-        .optional("may_lack", MissingEvents.schema),
-        .optional("read_as", .text()), AsOfParameter.member,
-        .optional("hint", .object([.required("message", .text()), .optional("query", .text())])),
-    ])
+    static let schema: Schema = .named(
+        "SearchPage",
+        .object([
+            .required(
+                "results",
+                .array(.named("FoundEvent", .either([EventJSON.schema, EventJSON.summary])))),
+            .optional("count", .integer()), .required("complete", .flag),
+            .optional("next", .text()),
+            .optional("searched", searchedSchema), .optional("expired", ExpiryHorizon.schema),
+            .optional("may_lack", MissingEvents.schema),
+            .optional("read_as", .text()), AsOfParameter.member,
+            .optional(
+                "hint",
+                .named(
+                    "SearchHint",
+                    .object([.required("message", .text()), .optional("query", .text())]))),
+        ]))
 
     package static func response(
         _ search: SearchRun, requestID: String, now: Instant, _ state: GatewayState
@@ -102,9 +111,11 @@ package enum SearchResponse {
         return object
     }
 
-    static let searchedSchema: Schema = .object([
-        .required("events", .integer()), .required("of", .integer()),
-    ])
+    static let searchedSchema: Schema = .named(
+        "SearchProgress",
+        .object([
+            .required("events", .integer()), .required("of", .integer()),
+        ]))
 
     /// How much of the log an incomplete search has read.
     static func json(searched: (events: UInt64, all: UInt64)) -> JSONObject {

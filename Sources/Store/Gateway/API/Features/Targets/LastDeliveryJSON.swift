@@ -4,9 +4,11 @@ import Records
 
 /// The member `last_delivery` of a target, the mail server or a mail address.
 enum LastDeliveryJSON {
-    static let schema: Schema = .object([
-        .required("at", .time), .required("ok", .flag), .required("text", .text()),
-    ])
+    static let schema: Schema = .named(
+        "LastDelivery",
+        .object([
+            .required("at", .time), .required("ok", .flag), .required("text", .text()),
+        ]))
     static let mailSchema: Schema = .array(
         .object([.required("address", .text()), .required("last_delivery", schema)]))
 
