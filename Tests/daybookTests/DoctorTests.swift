@@ -75,6 +75,8 @@ struct DoctorTests {
     private static func root(_ members: String) -> (String, String, String) {
         ("", "", members + ",")
     }
+    private static let unreadForWeeks: String =
+        #"{"name":"copy","oldest_unread_at":"\#(weeksAgo)"}"#
     private static func sink(_ members: String) -> (String, String, String) {
         root(#""sinks":[{"name":"siem",\#(members)}]"#)
     }
@@ -160,9 +162,9 @@ struct DoctorTests {
         case .messageRefused: root(#""alerting":{"refusing_targets":[{"name":"a","error":"b"}]}"#)
         case .targetFailing: root(#""alerting":{"failing_targets":[{"name":"a","error":"b"}]}"#)
         case .sinkSkipped: sink(#""state":"delivering","behind":0,"skipped":2"#)
-        case .sinkPaused: sink(#""state":"paused","behind":4"#)
+        case .sinkPaused, .sinkWaiting: sink(#""state":"\#(kind.sinkState)","behind":4"#)
         case .sinkFailing: sink(#""state":"failing","behind":4,"reason":"503""#)
-        case .sinkWaiting: sink(#""state":"waiting","behind":4"#)
+        case .subscriptionOverdue: root(#""overdue_subscriptions":[\#(unreadForWeeks)]"#)
         case .gatewayLacksLibcurl: root(#""gateway_library_error":"no libcurl""#)
         case .targetUnreadable: root(#""unreadable_targets":["ops"]"#)
         case .tokensOfAbsentUsers: root(#""tokens_of_absent_users":{"count":1,"first":["1"]}"#)
@@ -307,4 +309,9 @@ struct DoctorTests {
         #expect(EntryRanges("1-8 20-30").overlaps(EntryRanges("30-31")))
         #expect(!EntryRanges("1-8 20-30").overlaps(EntryRanges("9-19")))
     }
+}
+
+extension FindingKind {
+    /// The state of a sink that has this finding, such as "paused".
+    fileprivate var sinkState: Substring { rawValue.dropFirst("sink-".count) }
 }

@@ -243,6 +243,7 @@ extension ClusterExamination {
     mutating func lookAtDeliveries() {
         lookAtMail()
         for sink in view.sinks ?? [] { look(atSink: sink) }
+        findings += overdueSubscriptions
         findings += missingLibrary(at: nil) + unreadableTargets(at: nil) + missingHeartbeat(at: nil)
         findings += forbiddenTargets(at: nil)
         findings += unreadableClientSecret(at: nil) + failingSignIn(at: nil) + tokensOfAbsentUsers

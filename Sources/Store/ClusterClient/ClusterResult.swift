@@ -6,7 +6,7 @@ package struct ExchangeID: Hashable, Sendable {
     package enum Owner: Hashable, Sendable {
         /// An HTTP request. `slot` identifies its client connection.
         case request(slot: UInt32)
-        case tail, sink, monitors, notice, witness, refusals
+        case tail, sink, monitors, notice, witness, refusals, subscriptions
     }
 
     /// Distinguishes requests that have the same `owner`.

@@ -55,6 +55,8 @@ package struct ClusterView: StatusObject {
     package var sharedSettings: [String]?
     package var access: AccessView?
     package var sinks: [SinkView]?
+    /// The oldest first.
+    package var overdueSubscriptions: [OverdueSubscriptionView] = []
     package var missingHeartbeatTarget: String?
     package var isClientSecretReadable: Bool?
     package var signInError: String?
@@ -121,6 +123,7 @@ package struct ClusterView: StatusObject {
         coder.optional("shared_settings", &sharedSettings)
         coder.optional("access", &access)
         coder.optional("sinks", &sinks)
+        coder.member("overdue_subscriptions", &overdueSubscriptions, unless: [])
         coder.optional("missing_heartbeat_target", &missingHeartbeatTarget)
         coder.optional("client_secret_readable", &isClientSecretReadable)
         coder.optional("sign_in_error", &signInError)

@@ -14,6 +14,24 @@ package struct UnreadView: StatusObject {
     }
 }
 
+/// A subscription that has left a revision unread for more than a day.
+package struct OverdueSubscriptionView: StatusObject, Equatable {
+    package var name: String = ""
+    package var application: String = ""
+    package var oldestUnreadAt: Timestamp = .absent
+
+    /// The operand by which commands name it, such as "billing/copy".
+    package var path: String { application.isEmpty ? name : "\(application)/\(name)" }
+
+    package init() {}
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.member("name", &name)
+        coder.member("application", &application)
+        coder.member("oldest_unread_at", &oldestUnreadAt)
+    }
+}
+
 /// A sink or subscription with unread revisions that a compaction removes, or spares for it.
 package struct ReaderLossView: StatusObject {
     package var kind: String = ""

@@ -16,6 +16,7 @@ final class Features {
     let witnesses: WitnessPost
     let heartbeat: HeartbeatWorker
     let findings: FindingWorker = .init()
+    let overdue: OverdueWorker = .init()
     let hosts: HostWatch = .init()
     let provider: ProviderCalls = .init()
     let warnings: OperatorWarnings = .init()
@@ -61,7 +62,7 @@ final class Features {
             all = [
                 targets, tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat,
                 warnings,
-                refusals, findings, trials, hosts,
+                refusals, overdue, findings, trials, hosts,
             ]
         }
         schedule = WorkSchedule(all)

@@ -38,6 +38,8 @@ final class GatewayLoops: Sendable {
     let cosignatures: Locked<Cosignatures> = Locked(Cosignatures())
     /// The first loop's trouble with monitors, for the status of all.
     let monitorProblem: Locked<String?> = .init(nil)
+    /// The result of the first loop's `OverdueWatch`, for the status of all.
+    let overdueSubscriptions: Locked<[SubscriptionID: Timestamp]> = .init([:])
     /// The result of the first loop's `RestartCheck`, for the status of all.
     let restartObstacles: Locked<RestartObstacles> = .init(RestartObstacles())
     /// The time at which this gateway first had a confirmed directory.

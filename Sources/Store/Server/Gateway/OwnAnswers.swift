@@ -83,6 +83,8 @@ extension GatewayServer {
             if let host = configuration.host, host.isMember {
                 view.sharedSettings = host.setup.sharedSettings
             }
+            view.overdueSubscriptions = OverdueWatch.views(
+                loops.overdueSubscriptions.withLock { $0 }, core.state.directory)
             view.openProblems = HostStatus.openProblems(core.state)
             view.backups = backups(wasUpgraded: view.upgrade?.since ?? 0 > 1)
         }

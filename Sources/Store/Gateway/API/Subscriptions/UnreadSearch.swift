@@ -55,13 +55,14 @@ struct UnreadSearch: GatewayReader {
 
     /// The next reader is the last.
     private var pending: [SubscriptionRow]
-    private let respond: Continuation
+    /// nil for a search that no request waits for.
+    private let respond: Continuation?
     private var marks: [SubscriptionID: UnreadMark] = [:]
-    private var result: UnreadTimes = .init()
+    private(set) var result: UnreadTimes = .init()
     private var logEnd: Sequence = .zero
     private var deadline: Instant = .zero
 
-    init(_ rows: [SubscriptionRow], then respond: @escaping Continuation) {
+    init(_ rows: [SubscriptionRow], then respond: Continuation? = nil) {
         (pending, self.respond) = (rows, respond)
     }
 
@@ -88,7 +89,8 @@ struct UnreadSearch: GatewayReader {
             return actions.append(.askUntil(deadline, .after(logEnd), request))
         }
         result.now = context.time.wall
-        actions += [.noteUnread(marks), .carryOut(respond(result, state))]
+        actions.append(.noteUnread(marks))
+        if let respond { actions.append(.carryOut(respond(result, state))) }
     }
 
     private mutating func begin(_ context: ReaderContext, _ state: GatewayState) {
