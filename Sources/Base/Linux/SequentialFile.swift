@@ -129,8 +129,8 @@ package struct OutputFile: ~Copyable {
     }
 
     /// Returns once what was written is on the disk, or was read from the pipe. Throws EPIPE if the pipe
-    /// is closed first, or just afterwards: a reader such as `head` reads more than it uses.
-    package func waitUntilTaken() throws(SystemError) {
+    /// is closed first, or within the grace period: a reader such as `head` reads more than it uses.
+    package func waitUntilTaken(graceMilliseconds: Int32) throws(SystemError) {
         var status = stat()
         _ = try checkedByErrno(unsafe fstat(descriptor.number, &status), name)
         if status.st_mode & S_IFMT == S_IFREG {
@@ -138,13 +138,18 @@ package struct OutputFile: ~Copyable {
         }
         guard status.st_mode & S_IFMT == S_IFIFO else { return }
         var unread: Int32 = 0
-        repeat {
+        // The kernel has no event for a pipe that becomes empty.
+        var pauseMicroseconds: UInt32 = 20
+        while true {
             _ = try checkedByErrno(unsafe ioctl(descriptor.number, UInt(FIONREAD), &unread), name)
             var request = pollfd(fd: descriptor.number, events: 0, revents: 0)
-            if unsafe poll(&request, 1, unread > 0 ? 10 : 100) > 0 {
+            if unsafe poll(&request, 1, unread > 0 ? 0 : graceMilliseconds) > 0 {
                 throw SystemError(call: name, code: EPIPE)
             }
-        } while unread > 0
+            guard unread > 0 else { return }
+            usleep(pauseMicroseconds)
+            pauseMicroseconds = min(2 * pauseMicroseconds, 10_000)
+        }
     }
 
     /// Makes a file durable; of standard output nothing is promised.

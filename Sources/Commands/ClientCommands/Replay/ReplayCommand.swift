@@ -19,6 +19,7 @@ package enum ReplayCommand {
                     "subscription", "NAME",
                     "print what this subscription has not read, and acknowledge it"
                 ).withoutVariable,
+                .toggle("dry-run", "with --subscription: only print, and acknowledge nothing"),
                 .value(
                     "log", "NAME",
                     "fail unless the gateway serves this log (see the header Daybook-Log)"),
@@ -50,6 +51,7 @@ package enum ReplayCommand {
                 "daybook replay --from 1000 --until 2000 > part.ndjson",
                 "daybook replay --from yesterday",
                 "daybook replay --subscription warehouse --follow",
+                "daybook replay --subscription warehouse --dry-run",
                 "daybook replay --unique-id nightly-import-17",
                 "daybook replay --fields posted,outcome",
                 "daybook replay --follow --newest 20",
@@ -63,7 +65,10 @@ package enum ReplayCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let subscription = arguments.value("subscription")
         if subscription != nil { try SubscriptionReplay.validate(arguments) }
-        let query = try ReplayQuery(arguments, takesTime: true)
+        guard subscription != nil || arguments.origins["dry-run"] != .flag else {
+            throw UsageError("--dry-run needs --subscription: no other replay changes anything")
+        }
+        var query = try ReplayQuery(arguments, takesTime: true)
         let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let log: LogName? = try arguments.value("log").map { text throws(UsageError) in
             guard let name = LogName(text) else {
@@ -73,11 +78,14 @@ package enum ReplayCommand {
         }
         let client = try HTTPClient(arguments)
         client.log = log
+        if let subscription, arguments.isSet("dry-run") {
+            query = try ReplayQuery(previewing: subscription, follows: query.isFollowing, client)
+        }
         let output =
             try arguments.value("out").map { path throws(SystemError) in
                 try OutputFile(creating: path)
             } ?? OutputFile()
-        if let subscription {
+        if let subscription, !query.isPreview {
             var replay = try SubscriptionReplay(subscription, client, to: output, arguments)
             try replay.carryOut()
             return .done
@@ -156,6 +164,8 @@ struct ReplayQuery: Sendable {
     var wantsRemovals: Bool = false
     var isFollowing = false
     var isStale = false
+    /// Whether it shows what a subscription has not read.
+    var isPreview: Bool = false
 
     init() {}
 
@@ -315,7 +325,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             // After a reconnect, a relative time would mean a later sequence.
             query.from = query.from ?? head.value("daybook-from").flatMap { UInt64($0) }
             try refuseStartBeyondEnd(head)
-            if query.wantsRemovals { printResumeNote(head) }
+            if query.wantsRemovals, !query.isPreview { printResumeNote(head) }
             hasBegun = true
             if head.value("daybook-closing-row") != nil { hasClosingRow = true }
             if query.isExport, let until = head.value("daybook-until").flatMap({ UInt64($0) }) {

@@ -13,13 +13,17 @@ import PeerWire
 struct SubscriptionReplay: ~Copyable {
     /// The flags that select no events, which the subscription does by itself.
     private static let allowedFlags: [String] =
-        Flag.connection.map(\.name) + ["subscription", "follow", "out", "wait"]
-    /// Room for 1,000 of the longest rows.
+        Flag.connection.map(\.name) + ["subscription", "follow", "out", "wait", "dry-run"]
+    /// Room for 1,000 of the longest rows. A page of more rows has fewer bytes.
     private static let pageBytes: Int = 256 * 1_024 * 1_024
     private static let waitSeconds: Int = 20
     private static let restartWarning: String =
-        "a `restart` row says that your copy is no longer right, as after a restore. Set it aside, let an administrator run "
-        + "`daybook subscription delete`, and create the subscription again with `--from 0 --removals`"
+        "a `restart` row says that your copy is no longer right, as after a restore. Set it aside, and build a new one "
+        + "from the rows that follow, which begin again at sequence 0. Before `daybook upgrade finish` they do not: "
+        + "delete the subscription, and create it again with `--from 0 --removals`"
+    static let unknownName: CommandFailure = .init(
+        .refused,
+        "this token's application has no subscription of that name: use the token that created it")
 
     private let client: HTTPClient
     private let path: String
@@ -32,6 +36,8 @@ struct SubscriptionReplay: ~Copyable {
     private var warnings: Warnings = .init()
     /// The last acknowledgement, so that an idle reader repeats none.
     private var acknowledged: String = ""
+    private var pageRows: Int = 10_000
+    private var hasWritten: Bool = false
 
     static func validate(_ arguments: Arguments) throws(UsageError) {
         let given = arguments.origins.filter { $0.value == .flag }.keys.sorted()
@@ -63,24 +69,27 @@ struct SubscriptionReplay: ~Copyable {
     mutating func carryOut() throws {
         while true {
             let wait = follows ? Self.waitSeconds : 0
-            let request = HTTPRequest(target: "\(path)/events?lease=\(lease)&wait=\(wait)")
-            guard let body = try send(request) else { continue }
-            let page = try JSONAnswer(body)
-            let root = page.document.root
-            let rows = page.elements("events", root)
-            let lines = Array(rows.map { page.raw($0) + "\n" }.joined().utf8)
-            if !rows.isEmpty {
-                try output.write(lines, 0..<lines.count)
-                try output.waitUntilTaken()
-            }
-            warnOfMissing(page)
-            if rows.contains(where: { page.member("restart", $0) != nil }) {
-                warnings.printOnce(Self.restartWarning)
-            }
-            guard try acknowledge(page) else { continue }
+            let target = "\(path)/events?lease=\(lease)&wait=\(wait)&limit=\(pageRows)"
+            guard let body = try send(HTTPRequest(target: target)) else { continue }
+            let page = try SubscriptionPage(body)
+            let isLast =
+                !follows && !page.hasRestart
+                && page.summary.isTrue("caught_up", page.summary.document.root)
+            if !page.lines.isEmpty { try write(page.lines, isLast: isLast) }
+            warnOfMissing(page.summary)
+            if page.hasRestart { warnings.printOnce(Self.restartWarning) }
+            guard try acknowledge(page.summary) else { continue }
             patience.progress()
-            if page.isTrue("caught_up", root), !follows { return }
+            if isLast { return }
         }
+    }
+
+    /// A reader such as `head` gets a moment to close the pipe: after the first page, and after the
+    /// last, where that delays no row.
+    private mutating func write(_ lines: [UInt8], isLast: Bool) throws(SystemError) {
+        try output.write(lines, 0..<lines.count)
+        try output.waitUntilTaken(graceMilliseconds: isLast ? 100 : hasWritten ? 0 : 20)
+        hasWritten = true
     }
 
     /// Returns false if the subscription was reset or taken over, so that the page does not count.
@@ -106,17 +115,18 @@ struct SubscriptionReplay: ~Copyable {
         return true
     }
 
-    /// Returns nil after a pause, if the request is to be sent again.
+    /// Returns nil if the request is to be sent again.
     private mutating func send(_ request: HTTPRequest, waitsForLease: Bool = true) throws
         -> [UInt8]?
     {
         do throws(CommandFailure) {
             return try client.answer(to: request, limit: Self.pageBytes)
         } catch  where error.slug == "no-such-subscription" {
-            throw CommandFailure(
-                .refused,
-                "this token's application has no subscription of that name: use the token that created it"
-            )
+            throw Self.unknownName
+        } catch  where error.slug == "invalid-param" && pageRows > 1_000 {
+            // Release 0.7.0 refuses larger pages.
+            pageRows = 1_000
+            return nil
         } catch {
             let isHeld = waitsForLease && error.slug == "subscription-in-use"
             guard isHeld || error.code == .notReady,

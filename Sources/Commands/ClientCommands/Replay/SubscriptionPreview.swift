@@ -1,0 +1,30 @@
+import CommandLine
+import JSON
+
+extension ReplayQuery {
+    /// The replay of `--subscription NAME --dry-run`: the subscription's conditions, from its
+    /// position. It takes no lease, so the subscription's reader goes on meanwhile.
+    init(previewing name: String, follows: Bool, _ client: HTTPClient) throws {
+        self.init()
+        let list = try JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/subscriptions")))
+        let rows = list.elements("subscriptions", list.document.root)
+        guard let row = rows.first(where: { list.text("name", $0) == name }) else {
+            throw SubscriptionReplay.unknownName
+        }
+        from = UInt64(list.text("next_sequence", row))
+        text = list.optionalText("q", row) ?? ""
+        // The token may reach more events than the subscription does.
+        if list.text("reach", row) == "own" {
+            text =
+                (text.isEmpty ? "" : "(\(text)) ") + "application:\(list.text("application", row))"
+        }
+        conditions = try list.texts("filters", row).map(FilterArgument.init).map {
+            ($0.name, $0.value)
+        }
+        if let term = list.optionalText("search.term", row) {
+            conditions.append(("search.term", term))
+        }
+        wantsRemovals = list.isTrue("removals", row)
+        (isFollowing, isPreview) = (follows, true)
+    }
+}
