@@ -19,6 +19,7 @@ package struct CommandFailure: Error, Equatable, CustomStringConvertible {
     package let code: ExitCode
     package let description: String
     package var isNotFound: Bool { slug == "not-found" }
+    package var isDenied: Bool { slug == "permission-denied" }
     /// The status of the service's refusal; empty for other failures.
     package var slug: String = ""
 

@@ -160,7 +160,13 @@ package enum UserCommand {
         guard let level = try level(arguments), level != "none",
             arguments.value("application") == nil
         else { return arguments }
-        let slug: String = try ObviousApplication.find(arguments, isNewUser: isNew)
+        let slug: String
+        do {
+            slug = try ObviousApplication.find(arguments, isNewUser: isNew)
+        } catch let failure as CommandFailure where failure.isDenied {
+            throw UsageError(
+                "--application is missing, and this token may not look it up: \(failure)")
+        }
         let use = level == "cluster-auditor" ? "the user logs in to" : "the access is for"
         Warnings.print("note: \(use) the application \(slug); --application chooses another")
         return arguments.setting("application", to: slug)

@@ -45,7 +45,13 @@ package enum UpgradeCommand {
         let code = try HTTPClient.show(request, arguments, describeRules)
         (arguments.isSet("json") ? StandardStream.error : StandardStream.output)
             .write(before.map { AccessLines.withdrawals($0, isDone: true) } ?? "")
-        try ChosenDateOrders.restore(client)
+        do {
+            try ChosenDateOrders.restore(client)
+        } catch let failure as CommandFailure where failure.isDenied {
+            Warnings.print(
+                "warning: an application whose order of dates was set to mdy has none now. To set "
+                    + "it again, repeat this command with a token that has all permissions")
+        }
         if !arguments.isSet("json") { try showAccess(client) }
         return code
     }

@@ -29,21 +29,26 @@ struct Listing: Sendable {
     var names: @Sendable (Row) -> [String?] = { _ in [] }
     /// A name means a row that has ended, such as a revoked token, only if no other row has it.
     var hasEnded: @Sendable (Row) -> Bool = { _ in false }
+    /// The resource and the parameter of a compatible `read`, for a token that may read but not list.
+    var reading: (resource: String, key: String)?
 
-    /// The one row that the first operand means. An id wins over a name.
+    /// The one row that the first operand means, in the listings that the token may see. An id wins
+    /// over a name.
     static func find(in listings: [Listing], _ arguments: Arguments) throws -> (
         id: String, row: Row
     ) {
         let word: String = arguments.positional[0]
         var matches: [(listing: Listing, row: Row)] = []
+        var denials: [CommandFailure] = []
         for listing in listings {
-            try listing.pages(arguments) { response, objects in
-                matches += objects.map { (listing, Row(response: response, object: $0)) }.filter {
-                    listing.id($1) == word
-                        || listing.names($1).contains { $0?.lowercased() == word.lowercased() }
-                }
+            do {
+                matches += try listing.rows(named: word, mayRead: listings.count == 1, arguments)
+                    .map { (listing, $0) }
+            } catch let failure as CommandFailure where failure.isDenied {
+                denials.append(failure)
             }
         }
+        if matches.isEmpty, let denial = denials.first { throw denial }
         let exact = matches.filter { $0.listing.id($0.row) == word }
         let current = matches.filter { !$0.listing.hasEnded($0.row) }
         guard let best = [exact, current, matches].first(where: { !$0.isEmpty }) else {
@@ -54,6 +59,24 @@ struct Listing: Sendable {
         }
         guard best.count == 1 else { throw ambiguity(word, best) }
         return (best[0].listing.id(best[0].row), best[0].row)
+    }
+
+    private func rows(named word: String, mayRead: Bool, _ arguments: Arguments) throws -> [Row] {
+        var rows: [Row] = []
+        do {
+            try pages(arguments) { response, objects in
+                rows += objects.map { Row(response: response, object: $0) }.filter { row in
+                    id(row) == word || names(row).contains { $0?.lowercased() == word.lowercased() }
+                }
+            }
+        } catch let failure as CommandFailure where failure.isDenied {
+            guard mayRead, let reading else { throw failure }
+            var body: JSONObject = [:]
+            body.add(reading.key, word)
+            let response = try DirectoryCall.call(reading.resource, "read", body, arguments)
+            return [Row(response: response, object: try DirectoryCall.data(response))]
+        }
+        return rows
     }
 
     /// Candidates that an error names. Further ones are counted.
@@ -87,7 +110,12 @@ extension Arguments {
         let isID: Bool = word.utf8.count == 16 && word.allSatisfy(\.isHexDigit)
         guard !isID, !word.utf8.contains(where: marks.utf8.contains) else { return self }
         var resolved: Arguments = self
-        resolved.positional[0] = try Listing.find(in: listings, self).id
+        do {
+            resolved.positional[0] = try Listing.find(in: listings, self).id
+        } catch let failure as CommandFailure where failure.isDenied {
+            throw CommandFailure(
+                .refused, "give the id, because this token may not look up a name: \(failure)")
+        }
         return resolved
     }
 }

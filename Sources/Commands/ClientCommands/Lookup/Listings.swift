@@ -19,7 +19,7 @@ extension Listing {
         names: { row in
             let parts: [String] = [row.name("first_name"), row.name("last_name")].compactMap(\.self)
             return [row.name("email"), parts.isEmpty ? nil : parts.joined(separator: " ")]
-        })
+        }, reading: ("users", "id"))
 
     static let roles: Listing = .init(
         noun: "role", operand: ("APP/ROLE", "planox2/employee"), pages: directory("roles"),
@@ -27,7 +27,8 @@ extension Listing {
 
     private static let applications: Listing = .init(
         noun: "application", operand: ("SLUG", "planox2"), pages: directory("applications"),
-        id: { $0["slug"] }, names: { [$0["id"], $0.name("name")] })
+        id: { $0["slug"] }, names: { [$0["id"], $0.name("name")] },
+        reading: ("applications", "slug"))
 
     private static let notifications: Listing = .init(
         noun: "notification", operand: ("ID", "7"), pages: directory("notifications"),
@@ -60,7 +61,10 @@ extension Listing {
 
     static let subscriptions: Listing = .init(
         noun: "subscription", operand: ("NAME", "warehouse"),
-        pages: array("subscriptions", at: "/v1/cluster/subscriptions"),
+        pages: { arguments, visit in
+            let list = try SubscriptionCommand.visibleList(HTTPClient(arguments))
+            try visit(list, list.elements("subscriptions", list.document.root))
+        },
         id: { "\($0["application"])/\($0["name"])" }, names: { [$0.name("name")] })
 
     private static let compactions: Listing = .init(

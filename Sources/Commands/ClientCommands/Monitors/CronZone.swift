@@ -8,8 +8,14 @@ extension Arguments {
     func withCronZone(ofMonitorAt path: String? = nil) throws -> Arguments {
         guard value("cron") != nil, value("time-zone") == nil else { return self }
         if let path {
-            let monitor = try JSONAnswer(try HTTPClient(self).answer(to: HTTPRequest(target: path)))
-            if monitor.member("cron", monitor.document.root) != nil { return self }
+            do {
+                let request = HTTPRequest(target: path)
+                let monitor = try JSONAnswer(try HTTPClient(self).answer(to: request))
+                if monitor.member("cron", monitor.document.root) != nil { return self }
+            } catch let failure as CommandFailure where failure.isDenied {
+                // The monitor may have a zone, which the gateway keeps.
+                return self
+            }
         }
         let zone = try zoneName()
         return zone == "UTC" ? self : setting("time-zone", to: zone)

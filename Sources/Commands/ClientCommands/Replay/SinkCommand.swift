@@ -108,6 +108,12 @@ package enum SinkCommand {
         Warnings.print("hint: \(Printable.text(hint))")
     }
 
+    /// The column BEHIND of a list. `behind` counts sequences, of which a reader may select few or none.
+    static func behind(_ row: Int, in response: JSONAnswer) -> String {
+        if case .some(.none) = UnreadView.read(row, in: response)?.oldestAt { return "0" }
+        return UInt64(response.text("behind", row)).map { $0 == 0 ? "0" : "<=\($0)" } ?? "-"
+    }
+
     /// The column OLDEST UNREAD of a list.
     static func unreadAge(_ row: Int, in response: JSONAnswer) -> String {
         guard let view = UnreadView.read(row, in: response), let seconds = view.ageSeconds else {
@@ -143,7 +149,9 @@ package enum SinkCommand {
                 let errorTime: String = seconds(answer.text("last_error_at", sink))
                 let error: String = "\(errorTime) \(answer.text("last_error", sink))"
                 table.append(
-                    members.map { answer.text($0, sink) }
+                    members.map {
+                        "\($0)" == "behind" ? behind(sink, in: answer) : answer.text($0, sink)
+                    }
                         + [
                             seconds(answer.text("last_success_at", sink)),
                             errorTime == "-" ? "-" : error, unreadAge(sink, in: answer),

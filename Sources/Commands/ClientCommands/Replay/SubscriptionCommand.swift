@@ -1,6 +1,7 @@
 import Bytes
 package import CommandLine
 import JSON
+import Linux
 
 /// `daybook subscription …`: the readers whose positions the log keeps.
 package enum SubscriptionCommand {
@@ -21,11 +22,11 @@ package enum SubscriptionCommand {
             ], run: create),
         Command(
             words: ["subscription", "list"],
-            summary: "list the subscriptions of all applications, with their lag",
+            summary: "list the subscriptions, with their lag",
             details: """
-                BEHIND counts all sequences from NEXT to the end of the log, including events that
-                do not match or have expired. OLDEST UNREAD is the age of the first revision that
-                does match. Requires an administrator token.
+                An application's token sees those of its application. BEHIND is 0 if nothing is
+                unread. Otherwise it is an upper bound, which includes events that do not match or
+                have expired. OLDEST UNREAD is the age of the first revision that does match.
                 """,
             flags: Flag.connection + [.json],
             examples: ["daybook subscription list", "daybook subscription list --json"], run: list),
@@ -47,8 +48,9 @@ package enum SubscriptionCommand {
             ], isDestructive: { !$0.isSet("dry-run") }, run: reset),
         Command(
             words: ["subscription", "delete"], operands: "NAME", operandCount: 1,
-            summary: "delete a subscription of any application",
-            details: "NAME may also be APP/NAME. Requires an administrator token.",
+            summary: "delete a subscription",
+            details:
+                "NAME may also be APP/NAME. An administrator's token deletes those of any application.",
             flags: Flag.connection + [.json],
             examples: [
                 "daybook subscription delete warehouse",
@@ -74,16 +76,7 @@ package enum SubscriptionCommand {
     private static func reset(_ arguments: Arguments) throws -> ExitCode {
         guard let from = try arguments.start() else { throw UsageError("--from is missing") }
         let body: JSONObject = ["from": from, "dry_run": arguments.isSet("dry-run")]
-        let name = arguments.positional[0]
-        var path = "/v1/subscriptions/\(PercentEncoding.encode(name))/reset"
-        do {
-            path = try target(arguments, "/reset")
-        } catch let failure as CommandFailure
-            where failure.slug == "permission-denied" && !name.contains("/")
-        {
-            // An application's token may not list all subscriptions, and means its own.
-        }
-        let request = IdempotentRequest.post(path, body)
+        let request = IdempotentRequest.post(try target(arguments, "/reset"), body)
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let response = try JSONAnswer(body)
             SinkCommand.printHint(of: response)
@@ -136,24 +129,31 @@ package enum SubscriptionCommand {
         }
     }
 
-    private static func list(_ arguments: Arguments) throws -> ExitCode {
-        try HTTPClient.show(HTTPRequest(target: "/v1/cluster/subscriptions"), arguments) {
-            body throws(CommandFailure) in
-            let response = try JSONAnswer(body)
-            var table = Table([
-                ("APPLICATION", .left), ("NAME", .left), ("REACH", .left), ("MADE BY", .left),
-                ("NEXT", .right), ("BEHIND", .right), ("OLDEST UNREAD", .left),
-            ])
-            let members: [StaticString] = [
-                "application", "name", "reach", "made_by", "next_sequence", "behind",
-            ]
-            for row in response.elements("subscriptions", response.document.root) {
-                table.append(
-                    members.map { response.text($0, row) }.map { $0.isEmpty ? "-" : $0 } + [
-                        SinkCommand.unreadAge(row, in: response)
-                    ])
-            }
-            return table.text()
+    /// All subscriptions, or those of the token's application if it may not see others.
+    static func visibleList(_ client: HTTPClient) throws -> JSONAnswer {
+        do {
+            return try JSONAnswer(
+                client.answer(to: HTTPRequest(target: "/v1/cluster/subscriptions")))
+        } catch  where error.isDenied {
+            return try JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/subscriptions")))
         }
+    }
+
+    private static func list(_ arguments: Arguments) throws -> ExitCode {
+        let response = try visibleList(HTTPClient(arguments))
+        var table = Table([
+            ("APPLICATION", .left), ("NAME", .left), ("REACH", .left), ("MADE BY", .left),
+            ("NEXT", .right), ("BEHIND", .right), ("OLDEST UNREAD", .left),
+        ])
+        let members: [StaticString] = ["application", "name", "reach", "made_by", "next_sequence"]
+        for row in response.elements("subscriptions", response.document.root) {
+            table.append(
+                members.map { response.text($0, row) }.map { $0.isEmpty ? "-" : $0 } + [
+                    SinkCommand.behind(row, in: response), SinkCommand.unreadAge(row, in: response),
+                ])
+        }
+        StandardStream.output.write(
+            arguments.isSet("json") ? response.raw(response.document.root) + "\n" : table.text())
+        return .done
     }
 }

@@ -51,7 +51,7 @@ struct ErasureSelection {
             plan = try JSONAnswer(try client.answer(to: request))
         } catch {
             // Whoever may not erase can still try a --search.
-            guard error.slug == "permission-denied" else { throw error }
+            guard error.isDenied else { throw error }
             return nil
         }
         guard let widened = plan.optionalText("widened", plan.document.root) else {

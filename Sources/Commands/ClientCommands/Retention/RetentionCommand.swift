@@ -63,7 +63,7 @@ package enum RetentionCommand {
     private static func set(_ arguments: Arguments) throws -> ExitCode {
         let change = try RetentionChange(arguments)
         let client = try HTTPClient(arguments)
-        let current: JSONAnswer = try fetch(target, client)
+        let current: JSONAnswer = try setting(client, needsPeriods: true)
         let wanted: RetentionChange.Setting = try change.applied(to: current)
         guard arguments.isSet("confirm") else {
             let total: EstimateSum = try CompactionPreview.fetch(
@@ -93,7 +93,7 @@ package enum RetentionCommand {
 
     private static func clear(_ arguments: Arguments) throws -> ExitCode {
         let client = try HTTPClient(arguments)
-        let current: JSONAnswer = try fetch(target, client)
+        let current: JSONAnswer = try setting(client, needsPeriods: false)
         guard RetentionSettingView(current).schedule.source == "setting" else {
             StandardStream.output.write("there is no retention setting\n")
             return .done
@@ -112,6 +112,24 @@ package enum RetentionCommand {
         StandardStream.output.write("the retention setting is removed: \(result)\n")
         for warning in runWarnings(status) { StandardStream.error.write(warning) }
         return .done
+    }
+
+    /// The present setting. The status shows it to any token, but only counts the applications' periods.
+    private static func setting(_ client: HTTPClient, needsPeriods: Bool) throws -> JSONAnswer {
+        do {
+            return try fetch(target, client)
+        } catch let failure as CommandFailure where failure.isDenied {
+            guard let retention = try ClusterView(asking: client).retention else { throw failure }
+            guard !needsPeriods || retention.periodCount == 0 else {
+                throw CommandFailure(
+                    .refused,
+                    "nothing was changed, because the applications' periods would be lost: "
+                        + "reading them needs the permission compactions/index")
+            }
+            var setting = RetentionSettingView()
+            setting.schedule = retention.schedule
+            return try JSONAnswer(setting.jsonBytes)
+        }
     }
 
     /// A change of the setting does not stop a run that began before it.

@@ -101,7 +101,7 @@ struct RowChecks {
         do {
             response = try JSONAnswer(try preview.exchange(request).body)
         } catch let refused as EventPreview.Refused {
-            guard refused.failure.slug != "permission-denied" else {
+            guard !refused.failure.isDenied else {
                 throw refusal(
                     line,
                     "is recorded with other content, and without the permission audit_events_fmp/read "
