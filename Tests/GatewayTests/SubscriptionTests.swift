@@ -161,6 +161,49 @@ import Testing
         #expect(try read(&gateway, "?lease=\(lease)").slice.from == Sequence(3))
     }
 
+    @Test(arguments: [LogRules.v8, .v9])
+    func `an acknowledgement of the present generation needs no lease, and takes none`(
+        rules: LogRules
+    ) throws {
+        var gateway = Self.gateway()
+        (gateway.core.state.logEnd, gateway.core.state.logRules) = (Sequence(20), rules)
+        let standby = String(repeating: "cd", count: 16)
+        let before = try #require(try read(&gateway, "?lease=\(standby)").lease)
+        let request = Self.post(
+            "/v1/subscriptions/siem/acknowledge",
+            "{\"sequence\":11,\"lease\":\"\(String(repeating: "ab", count: 16))\","
+                + "\"generation\":\(before.generation.number)}")
+        #expect(told(gateway.admit(request).admission)?.status == (rules == .v8 ? 409 : nil))
+        record(in: &gateway)
+        let after = try #require(try read(&gateway, "?lease=\(standby)").lease)
+        #expect(after.position == Sequence(rules == .v8 ? 7 : 12) && after.holder == before.holder)
+    }
+
+    @Test(arguments: [false, true])
+    func `a page begins again if its first slice brings a newer position`(hasMoved: Bool) throws {
+        var gateway = Self.gateway()
+        let plan = try read(&gateway, "?limit=2")
+        let lease = try #require(plan.lease)
+        var replay = Replay(plan, cluster: Identifier(high: 0, low: 0), now: gateway.now)
+        let context = ReaderContext(
+            time: Moment(now: gateway.now, wall: gateway.wall), wasPaused: false, leaderEnd: nil)
+        var actions: [ExchangeAction] = []
+        replay.step(.start(isHead: false), context, gateway.core.state, into: &actions)
+        guard case .query(.linearizable, let asked, _)? = actions.popLast() else {
+            Issue.record("the first slice is not linearizable")
+            return
+        }
+        #expect(asked.matchLimit == 3)
+        if hasMoved {
+            gateway.make(.leases([lease.acknowledgement(before: Sequence(9))]), at: gateway.wall)
+        }
+        var head = RowsHead(id: 1, outcome: .found)
+        (head.next, head.end) = (Sequence(9), Sequence(9))
+        replay.step(.slice(Slice(head: head)), context, gateway.core.state, into: &actions)
+        #expect(actions.contains { if case .planAgain = $0 { true } else { false } } == hasMoved)
+        #expect(actions.contains { if case .begin = $0 { true } else { false } } != hasMoved)
+    }
+
     @Test(arguments: [
         ("{\"name\":\"SIEM\"}", "name"), ("{\"name\":\"a/b\"}", "name"), ("{\"from\":1}", "name"),
         ("{\"name\":\"a\",\"filters\":[\"hosts:x\"]}", "filters"),
@@ -176,9 +219,12 @@ import Testing
     @Test func `one that nobody made is not there`() {
         var gateway = Self.gateway()
         for (method, path) in [("GET", "/events"), ("DELETE", "")] {
-            let request = TestRequest(
+            var request = TestRequest(
                 method: method, target: "/v1/subscriptions/other" + path, contentType: nil,
                 headers: [("Authorization", "Bearer \(Self.token)")])
+            // Only a page asks the leader first.
+            #expect((told(gateway.admit(request).admission) == nil) == (method == "GET"))
+            request.memo.isDirectoryCurrent = true
             #expect(told(gateway.admit(request).admission)?.status == 404)
         }
     }
@@ -211,6 +257,29 @@ import Testing
             page([3, 5, 8], size: 2, through: 20)
                 == "{\"events\":[\n\(rows[0]),\n\(rows[1])\n],\"sequence\":7,\(lease)false}\n")
         #expect(page([], size: 2, through: 0) == "{\"events\":[\n],\(lease)true}\n")
+    }
+
+    @Test func `a page ends after a restart row, and before its limit of bytes`() {
+        func ending(_ rows: [UInt8]) -> String {
+            var page = EventPage(
+                reader: Identifier(high: 0, low: 0), generation: .permanent, size: 9, waiting: 0,
+                now: .zero)
+            var text: [UInt8] = []
+            page.append(rows.span, to: &text)
+            #expect(page.isOver(isAtEnd: false, now: .zero))
+            text = []
+            page.finish(before: Sequence(20), isAtEnd: true, &text)
+            return String(decoding: text, as: UTF8.self)
+        }
+        var rows: [UInt8] = []
+        RemovalRow.append(
+            restart: .restored, sequence: Sequence(4), recordedAt: Timestamp(microseconds: 1),
+            to: &rows)
+        rows += "{\"a\":1,\"sequence\":8}\n".utf8
+        #expect(ending(rows).contains("\"sequence\":4,") && ending(rows).hasSuffix("false}\n"))
+        let half = [UInt8](repeating: 0x20, count: EventPage.byteLimit / 2)
+        rows = [3, 6].flatMap { half + Array(",\"sequence\":\($0)}\n".utf8) }
+        #expect(ending(rows).contains("\"sequence\":5,"))
     }
 
     @Test func `a page ends when it is full, when there is something, or when its time is over`() {

@@ -39,12 +39,19 @@ import Testing
                 continue
             }
             let reader = Identifier(high: 1, low: random.next() % 2)
-            sent.append((before.lease.change(.hold, by: reader, position: position), resets))
+            let change =
+                random.next() % 3 == 0
+                ? before.lease.acknowledgement(before: position)
+                : before.lease.change(.hold, by: reader, position: position)
+            sent.append((change, resets))
             let arriving = sent[Int(random.next() % UInt64(sent.count))]
             _ = directory.apply(.directory(.leases([arriving.change])), at: time)
             let after = try #require(directory.subscription(Self.id))
             if arriving.resets < resets {
                 #expect(after == before)
+            } else if arriving.change.action == .acknowledge {
+                #expect(after.position == max(before.position, arriving.change.position))
+                #expect(after.reader == before.reader && after.readUntil == before.readUntil)
             } else if arriving.change.holder == before.reader {
                 #expect(after.position == max(before.position, arriving.change.position))
             }
@@ -72,5 +79,25 @@ import Testing
         let began = directory.subscription(Self.id)?.copyBeganAt
         _ = directory.apply(.directory(.resetSubscription(Self.id, to: .zero)), at: time)
         #expect(directory.subscription(Self.id)?.copyBeganAt == began)
+        #expect(directory.subscription(Self.id)?.hasRestarted == false)
+    }
+
+    @Test func `a restart begins a new copy, and only the newest rules know it`() throws {
+        var directory = directory(wantsRemovals: true)
+        let time = Timestamp(microseconds: 1 << 60)
+        let lease = try #require(directory.subscription(Self.id)).lease
+        let restart = DirectoryChange.resetSubscription(Self.id, to: .zero, beginsCopy: true)
+        for change in [restart, .leases([lease.acknowledgement(before: Sequence(3))])] {
+            var bytes: [UInt8] = []
+            DirectoryCommand.Change.directory(change).append(to: &bytes)
+            var cursor = ByteCursor(0..<bytes.count)
+            let read = try DirectoryCommand.Change(&cursor, bytes.span)
+            #expect(read == .directory(change))
+            #expect(LogRules.v9.admits(readerChange: read))
+            #expect(!LogRules.v8.admits(readerChange: read))
+            _ = directory.apply(read, at: time)
+        }
+        let row = try #require(directory.subscription(Self.id))
+        #expect(row.hasRestarted && row.copyBeganAt == time && row.position == .zero)
     }
 }

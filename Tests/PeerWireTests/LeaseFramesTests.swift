@@ -11,7 +11,7 @@ import Testing
         let change = LeaseChange(
             subject: random.next() % 3 == 0 ? .mail : .subscription(SubscriptionID(random.next())),
             generation: generation, holder: Identifier(high: random.next(), low: random.next()),
-            action: random.next() % 2 == 0 ? .hold : .release,
+            action: [.hold, .release, .acknowledge][Int(random.next() % 3)],
             position: Sequence(random.next() >> 3))
         return LeaseRequest(change, sentAt: Instant(nanoseconds: random.next()))
     }

@@ -161,7 +161,7 @@ extension ScriptedNode {
         #expect(record.until == .absent && record.position == Sequence(1))
     }
 
-    @Test func `the positions of one second are one entry`() throws {
+    @Test func `a sink's positions of one second are one entry`() throws {
         var node: ScriptedNode = try .withSink()
         try node.hold(by: first)
         let applied: LogIndex = node.replica.ledger.applied
@@ -172,6 +172,26 @@ extension ScriptedNode {
         }
         let record: LeaseRecord = try node.lease()
         #expect(node.replica.ledger.applied == applied.next && record.position == Sequence(10))
+    }
+
+    @Test func `a subscriber's claims and acknowledgements wait for no timer`() throws {
+        var node: ScriptedNode = try .withSink()
+        let row = SubscriptionRow(
+            name: "copy", application: "t", reach: .all, filters: [], term: "", maker: "1",
+            position: .zero)
+        let subject = LeaseSubject.subscription(row.id)
+        try node.change(2, .createSubscription(row))
+        try node.hold(subject, by: first)
+        for position: UInt64 in [2, 4, 6] {
+            // The holder and a reader without the lease share an entry.
+            let (lease, applied) = (try node.lease(subject), node.replica.ledger.applied)
+            node.request(lease.change(.hold, by: first, position: Sequence(position - 1)))
+            node.request(lease.acknowledgement(before: Sequence(position)))
+            try node.commit()
+            let record: LeaseRecord = try node.lease(subject)
+            #expect(record.position == Sequence(position) && record.holder == first)
+            #expect(record.until == .untilReleased && node.replica.ledger.applied == applied.next)
+        }
     }
 
     @Test func `a recreated sink inherits neither position nor holder`() throws {

@@ -111,7 +111,7 @@ package struct ChangeEffect {
         case .deleteSubscription(let id):
             self.init(
                 directory.subscription(id)?.concerned, from: directory.subscription(id)?.settings)
-        case .resetSubscription(let id, _):
+        case .resetSubscription(let id, _, _):
             self = updating(directory.subscription(id)?.concerned) { state in
                 state.subscription(id).map { [Setting("next_sequence", number: $0.position.value)] }
             }

@@ -39,7 +39,7 @@ extension Ledger {
         directory.monitors.rewind(to: last, at: time, unsent: unsent)
         directory.restartMail()
         directory.resendEnds(among: unsent, before: last, at: time)
-        directory.rewindReaders(to: last)
+        directory.rewindReaders(to: last, at: time)
         if rules.version >= .v6 {
             directory.backups.restart(restoredAt: genesis.administrator.createdAt)
             readerRestart = ReaderRestart(sequence: last, reason: .restored, compaction: .zero)
@@ -92,15 +92,16 @@ extension Ledger {
 }
 
 extension Directory {
-    /// Cuts every position to `end`. Leases end too: a page of the old log must not be acknowledged
-    /// in the new one, where its sequences belong to other events.
-    fileprivate mutating func rewindReaders(to end: Sequence) {
+    /// Cuts every position to `end`. Leases and generations end too: a page of the old log must not be
+    /// acknowledged in the new one, where its sequences belong to other events.
+    fileprivate mutating func rewindReaders(to end: Sequence, at time: Timestamp) {
         subscriptionTable.updateAll { row in
             row.position = min(row.position, end)
             row.sink?.history.dropSkipped(from: end)
             row.reader = Identifier(high: 0, low: 0)
             row.readUntil = .absent
             row.copyBeganAt = nil
+            if row.sink == nil { row.resetAt = time }
             // An administrator's pause, which has no reason, stays.
             if row.wantsRemovals, row.sink?.pause != "" { row.sink?.pause = SinkPause.restored }
         }

@@ -96,8 +96,9 @@ package enum DirectoryChange: Equatable, Sendable {
     case recordReads(Bool)
     case createSubscription(SubscriptionRow)
     case deleteSubscription(SubscriptionID)
-    /// Moves a subscription, and ends its lease. From `LogRules.v8` on.
-    case resetSubscription(SubscriptionID, to: Sequence)
+    /// Moves a subscription, and ends its lease. From `LogRules.v8` on. `beginsCopy`: its reader has
+    /// acknowledged a restart row, which does not come again; from `LogRules.v9` on.
+    case resetSubscription(SubscriptionID, to: Sequence, beginsCopy: Bool = false)
     /// Bookkeeping, without an administrative event.
     case useSubscriptions([SubscriptionUse])
     /// Bookkeeping. From `LogRules.v4` on, it replaces uses of subscriptions and claims of mail.
@@ -196,9 +197,9 @@ package enum DirectoryChange: Equatable, Sendable {
             let row = try SessionRow(&cursor, bytes)
             self = .createSession(row, rehashed: try PasswordHash(&cursor, bytes))
         case 32: self = .leases(try LeaseChange.list(&cursor, bytes))
-        case 33:
+        case 33, 82:
             let id = SubscriptionID(try cursor.integer(bytes))
-            self = .resetSubscription(id, to: try cursor.sequence(bytes))
+            self = .resetSubscription(id, to: try cursor.sequence(bytes), beginsCopy: kind == 82)
         case 34: self = .setClock(try cursor.optionalTime(bytes))
         case 43: self = .unsetDateOrders
         case 45:
@@ -303,8 +304,8 @@ package enum DirectoryChange: Equatable, Sendable {
         case .deleteSubscription(let id):
             bytes.append(27)
             bytes.append(littleEndian: id.value)
-        case .resetSubscription(let id, let position):
-            bytes.append(33)
+        case .resetSubscription(let id, let position, let beginsCopy):
+            bytes.append(beginsCopy ? 82 : 33)
             bytes.append(littleEndian: id.value)
             bytes.append(littleEndian: position.value)
         case .useSubscriptions(let uses):

@@ -117,6 +117,11 @@ package struct LeaseRecord: Equatable, Sendable {
             subject: subject, generation: generation, holder: holder, action: action,
             position: position)
     }
+
+    /// An acknowledgement that names no holder.
+    package func acknowledgement(before position: Sequence) -> LeaseChange {
+        change(.acknowledge, by: Identifier(high: 0, low: 0), position: position)
+    }
 }
 
 extension SubscriptionRow {
@@ -148,6 +153,20 @@ package struct LeaseChange: Equatable, Sendable {
         case hold = 1
         /// The holder leaves, or the leader found that its term is over.
         case release = 2
+        /// Moves a subscription's position, and leaves its lease alone. From `LogRules.v9` on.
+        case acknowledge = 3
+    }
+
+    /// Waiting changes with the same key are merged. An acknowledgement without the lease has its own,
+    /// so that it does not compete with the holder.
+    package struct Key: Hashable, Comparable, Sendable {
+        let subject: LeaseSubject
+        let needsLease: Bool
+
+        package static func < (left: Key, right: Key) -> Bool {
+            left.subject == right.subject
+                ? left.needsLease && !right.needsLease : left.subject < right.subject
+        }
     }
 
     /// Changes in one entry or frame. More wait for the next.
@@ -158,6 +177,8 @@ package struct LeaseChange: Equatable, Sendable {
     package let holder: Identifier
     package let action: Action
     package var position: Sequence
+
+    package var key: Key { Key(subject: subject, needsLease: action != .acknowledge) }
 
     package init(
         subject: LeaseSubject, generation: RowGeneration, holder: Identifier, action: Action,

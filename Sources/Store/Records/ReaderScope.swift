@@ -52,7 +52,7 @@ extension DirectoryChange {
     package var readerStart: Sequence? {
         switch self {
         case .createSubscription(let row): row.position
-        case .resetSubscription(_, let position), .changeSink(_, .resume(let position)): position
+        case .resetSubscription(_, let position, _), .changeSink(_, .resume(let position)): position
         case .changeSink(_, .update): .zero
         default: nil
         }

@@ -51,7 +51,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     package var pagesHaveRemovals: Bool = false
     /// When a reader of removals last began at sequence 0. Earlier calls to start again are not for it.
     package var copyBeganAt: Timestamp?
-    /// When it was last reset. From `LogRules.v8` on.
+    /// When it was last reset or restored. From `LogRules.v8` on.
     package var resetAt: Timestamp?
 
     /// Bits of the byte that says what follows the lease.
@@ -63,6 +63,9 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     }
 
     package var wantsRemovals: Bool { sink?.options.contains(.removals) ?? pagesHaveRemovals }
+
+    /// Whether the present generation began with the acknowledgement of a restart row.
+    package var hasRestarted: Bool { resetAt != nil && resetAt == copyBeganAt }
 
     /// Notes that a command has set the position.
     package mutating func noteStart(at time: Timestamp) {

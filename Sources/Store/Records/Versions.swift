@@ -92,6 +92,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     /// Gateways report the posts that they refuse, and the directory sums them up.
     package var recordsRefusedPosts: Bool { self >= .v9 }
 
+    /// An acknowledgement counts without the lease, and that of a restart row moves a subscription to 0.
+    package var acceptsAnyAcknowledgement: Bool { self >= .v9 }
     /// The log lists what wrong clocks have misdated, and sessions move with a step of the clock.
     package var recordsClockErrors: Bool { self >= .v9 }
     /// An administrator's token ends with the right of the user behind it.

@@ -119,6 +119,10 @@ struct AccessGateway {
             case .readLog(let check as PositionCheck):
                 gateway.core.state.logEnd = check.position
                 admission = gateway.admit(request).admission
+            case .readLog(is DirectoryCheck):
+                var again = request
+                again.memo.isDirectoryCurrent = true
+                admission = gateway.admit(again).admission
             case .readLog(let search as SlugSearch):
                 guard let next = try? search.then([]) else {
                     preconditionFailure("no event was found")

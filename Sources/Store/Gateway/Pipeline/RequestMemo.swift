@@ -6,6 +6,8 @@ package struct RequestMemo: Sendable {
     var start: StartPosition?
     /// The generation that an acknowledgement's subscription had when it arrived.
     var generation: RowGeneration?
+    /// Whether the directory has every change that was confirmed when the request arrived.
+    var isDirectoryCurrent: Bool = false
 
     package init() {}
 }

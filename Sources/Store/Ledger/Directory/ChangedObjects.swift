@@ -26,7 +26,7 @@ struct ChangedObjects {
     private func objects(of change: DirectoryChange) -> [StoredObject] {
         switch change {
         case .createSubscription(let row): return [.subscription(row)]
-        case .deleteSubscription(let id), .resetSubscription(let id, _), .pauseSink(let id, _),
+        case .deleteSubscription(let id), .resetSubscription(let id, _, _), .pauseSink(let id, _),
             .changeSink(let id, _):
             return directory.subscription(id).map { [.subscription($0)] } ?? []
         case .monitor(let change): return objects(of: change)

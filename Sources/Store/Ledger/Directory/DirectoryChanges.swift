@@ -98,7 +98,8 @@ extension Directory {
         case .deleteSubscription(let id):
             subscriptionTable.remove(id)
             sinkIDs.removeAll { $0 == id }
-        case .resetSubscription(let id, let position): reset(id, to: position, at: logTime)
+        case .resetSubscription(let id, let position, let beginsCopy):
+            reset(id, to: position, beginsCopy: beginsCopy, at: logTime)
         case .useSubscriptions(let uses): for use in uses { note(use, at: time) }
         case .leases(let changes): for change in changes { note(change, at: time) }
         case .pauseSink(let id, let isPaused): pause(sink: id, isPaused, at: time)

@@ -228,7 +228,7 @@ extension Directory {
         case .recordReads: break
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
-        case .resetSubscription(let id, let position):
+        case .resetSubscription(let id, let position, _):
             try validate(resetOf: id, to: position, author)
         case .changeSink(let id, let change): try validate(change, of: id)
         case .monitor(let change): try monitors.validate(change)

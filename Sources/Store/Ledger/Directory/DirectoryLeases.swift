@@ -75,6 +75,10 @@ extension LeaseRecord {
             result.position = max(position, change.position)
         }
         guard change.generation.createdAt == generation.createdAt else { return result }
+        if change.action == .acknowledge {
+            result.position = max(position, change.position)
+            return result
+        }
         guard change.holder == holder else {
             // A new holder starts where the log says.
             if change.action == .hold, until <= time {

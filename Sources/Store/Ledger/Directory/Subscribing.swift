@@ -37,9 +37,12 @@ extension Directory {
         try row.validate(resetTo: position)
     }
 
-    /// `copyBeganAt` stays, because the reader keeps its copy and still needs restart rows.
-    mutating func reset(_ id: SubscriptionID, to position: Sequence, at time: Timestamp) {
+    /// Without `beginsCopy`, the reader keeps its copy and still needs earlier restart rows.
+    mutating func reset(
+        _ id: SubscriptionID, to position: Sequence, beginsCopy: Bool, at time: Timestamp
+    ) {
         subscriptionTable.update(id) { row in
+            if beginsCopy { row.copyBeganAt = time }
             (row.position, row.resetAt) = (position, time)
             (row.reader, row.readUntil) = (Identifier(high: 0, low: 0), .absent)
         }
@@ -59,5 +62,17 @@ extension Directory {
 extension SubscriptionRow {
     package func validate(resetTo next: Sequence) throws(DirectoryObjection) {
         if wantsRemovals, next > position { throw .skipsRemovals }
+    }
+}
+
+extension LogRules {
+    /// False for a change of subscriptions that these rules do not know.
+    func admits(readerChange change: DirectoryCommand.Change) -> Bool {
+        switch change {
+        case .directory(.resetSubscription(_, _, beginsCopy: true)): acceptsAnyAcknowledgement
+        case .directory(.leases(let changes)):
+            acceptsAnyAcknowledgement || !changes.contains { $0.action == .acknowledge }
+        default: true
+        }
     }
 }

@@ -167,7 +167,7 @@ extension ReplicatedLog {
         switch change {
         case .useSessions, .mail(.reports), .mail(.owe), .mail(.erase), .mail(.heldBack),
             .mail(.eraseHosts), .knowOwners, .unsetDateOrders, .useSubscriptions, .leases,
-            .setClock, .setClockErrors:
+            .setClock, .setClockErrors, .resetSubscription(_, _, beginsCopy: true):
             return .refused
         case .createApplication(_, _, let roles?, _) where roles.contains(where: \.isAssignedOnly):
             return ledger.rules.version.limitsClients ? nil : .refused
@@ -182,7 +182,7 @@ extension ReplicatedLog {
             let isLearner = memberRows.contains { $0.id == change.node && $0.role == .learner }
             return isLearner ? nil : .objected(.unknownInvitation)
         case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
-        case .resetSubscription(_, let position):
+        case .resetSubscription(_, let position, _):
             return position <= ledger.nextSequence ? nil : .refused
         case .createSubscription(let row) where row.resetAt != nil: return .refused
         default: return nil

@@ -16,7 +16,7 @@ import SegmentLog
 struct LeaseKeeper {
     /// Subjects with a waiting change, and grants that wait. Gateways repeat what is dropped.
     static let limit: Int = 65_536
-    /// Between two entries of subscriptions and sinks, and between two checks for expiry.
+    /// Between two entries with only the claims and positions of sinks, and between two checks for expiry.
     static let intervalNanoseconds: UInt64 = 1_000_000_000
 
     private struct Tenure {
@@ -31,11 +31,11 @@ struct LeaseKeeper {
     }
 
     private var tenures: [LeaseSubject: Tenure] = [:]
-    private var waiting: [LeaseSubject: LeaseChange] = [:]
+    private var waiting: [LeaseChange.Key: LeaseChange] = [:]
     /// Subjects that the newest entry releases, until it is applied.
     private var releasing: Set<LeaseSubject> = []
-    /// Whether a change must not wait for the interval: clients wait for mail, and a process that
-    /// releases its leases may be about to stop this node.
+    /// Whether a change must not wait for the interval: clients wait for mail and for their
+    /// subscriptions, and a process that releases its leases may be about to stop this node.
     private var isUrgent: Bool = false
     private var nextEntryAt: Instant = .zero
     private var nextCheckAt: Instant = .zero
@@ -67,9 +67,11 @@ struct LeaseKeeper {
             && record.generation.createdAt == change.generation.createdAt
         // A release that is not applied yet makes a renewal a new claim.
         let isReleasing: Bool = releasing.contains(change.subject)
-        if directory.isNews(change, at: time) || isHolder && isReleasing { queue(change) }
+        if directory.isNews(change, at: time) || isHolder && isReleasing {
+            queue(change, directory)
+        }
         guard isHolder, change.action == .hold, record.until == .untilReleased, !isReleasing,
-            waiting[change.subject]?.action != .release
+            waiting[change.key]?.action != .release
         else { return }
         tenures[change.subject] = Self.tenure(of: record, from: now)
         if request.sentAt != .zero, unconfirmed.count < Self.limit {
@@ -79,9 +81,9 @@ struct LeaseKeeper {
 
     /// Queues a lease change. The first of two claimants wins. A holder's later change replaces its
     /// earlier one.
-    private mutating func queue(_ change: LeaseChange) {
+    private mutating func queue(_ change: LeaseChange, _ directory: Directory) {
         var merged: LeaseChange = change
-        if let earlier = waiting[change.subject] {
+        if let earlier = waiting[change.key] {
             let isSameRow: Bool = earlier.generation.createdAt == change.generation.createdAt
             guard earlier.holder == change.holder || !isSameRow else { return }
             if earlier.generation == change.generation {
@@ -90,8 +92,12 @@ struct LeaseKeeper {
         } else if waiting.count >= Self.limit {
             return
         }
-        waiting[change.subject] = merged
-        if case .subscription = change.subject, change.action == .hold { return }
+        waiting[change.key] = merged
+        if case .subscription(let id) = change.subject, change.action == .hold,
+            directory.subscription(id)?.sink != nil
+        {
+            return
+        }
         isUrgent = true
     }
 
@@ -103,13 +109,13 @@ struct LeaseKeeper {
         var changes: [LeaseChange] = []
         if !waiting.isEmpty, isUrgent || now >= nextEntryAt {
             changes = Array(
-                waiting.values.sorted { $0.subject < $1.subject }.prefix(LeaseChange.limit))
-            for change in changes { waiting[change.subject] = nil }
+                waiting.values.sorted { $0.key < $1.key }.prefix(LeaseChange.limit))
+            for change in changes { waiting[change.key] = nil }
             changes.removeAll { !directory.isNews($0, at: time) }
             if !isUrgent, !changes.isEmpty {
                 nextEntryAt = now.advanced(byNanoseconds: Self.intervalNanoseconds)
             }
-            isUrgent = false
+            isUrgent = isUrgent && !waiting.isEmpty
         }
         if now >= nextCheckAt {
             nextCheckAt = now.advanced(byNanoseconds: Self.intervalNanoseconds)
@@ -164,7 +170,8 @@ extension Replica {
         guard log.serves else { return }
         chores.wake(.bookkeeping)
         let time: Timestamp = log.nextClock(turn)
-        for request in requests {
+        let acceptsAll: Bool = log.ledger.rules.version.acceptsAnyAcknowledgement
+        for request in requests where acceptsAll || request.change.action != .acknowledge {
             leases.receive(request, from: client, log.ledger.directory, time: time, now: turn.now)
         }
     }
@@ -185,7 +192,7 @@ extension Replica {
         else { return }
         let changes: [LeaseChange] = leases.takeChanges(
             log.ledger.directory, time: log.nextClock(turn), now: turn.now)
-        if !changes.isEmpty { leases.proposed = log.propose(.leases(changes), &turn) }
+        if !changes.isEmpty { leases.proposed = log.propose(leases: changes, &turn) }
         leases.deadline = leases.nextDeadline
     }
 

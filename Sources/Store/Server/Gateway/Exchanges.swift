@@ -182,11 +182,19 @@ extension GatewayServer {
                 + (standing == nil ? "" : " `daybook doctor` says more, as root on this host.")
         let refusal = Refusal(
             .notReady,
-            links.restartAdvice.map(LinkText.sentence) ?? raiseAdvice
+            links.restartAdvice.map(LinkText.sentence) ?? raiseAdvice ?? unrecordedUseAdvice
                 ?? "No node that takes events has been heard yet. " + advice)
         refuse(
             core.state.areDisksFull ? Refusal(.notReady) : refusal, on: surface, connection,
             now: now)
+    }
+
+    /// The explanation for a request that has waited in vain although a leader serves.
+    private var unrecordedUseAdvice: String? {
+        guard core.state.knowsDirectory, leaderStatus?.serves == true else { return nil }
+        return "The leader has not recorded the request in time. Send it again."
+            + (core.state.logRules.acceptsAnyAcknowledgement
+                ? "" : " A `restart` row can be acknowledged only after `daybook upgrade finish`.")
     }
 
     /// The explanation while a leader of the previous release keeps rules that are too old.

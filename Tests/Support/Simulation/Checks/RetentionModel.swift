@@ -134,7 +134,7 @@ package struct RetentionModel {
             deletedUsers.insert(id)
             if rules >= .v3 { deleteUsers(at: header.index) }
         case .createSubscription(let row): startReader(at: row.position)
-        case .resetSubscription(_, let start), .changeSink(_, .resume(let start)):
+        case .resetSubscription(_, let start, _), .changeSink(_, .resume(let start)):
             startReader(at: start)
         case .changeSink(_, .update): startReader(at: .zero)
         default: break

@@ -1,4 +1,5 @@
 import ExportFormat
+import Ledger
 package import PeerWire
 package import Records
 
@@ -44,6 +45,7 @@ package struct Replay: GatewayReader {
     private let startsAtEnd: Bool
     /// A page stops waiting when its subscription is reset.
     private let lease: LeaseRecord?
+    private let checksLease: Bool
     private let holdsBackUntil: Instant
     private var isAsking: Bool = false
     /// The last slice, from the request for the next one until `querySent`.
@@ -62,6 +64,7 @@ package struct Replay: GatewayReader {
         after = plan.after
         lastEvent = plan.lastEvent
         lease = plan.lease
+        checksLease = plan.checksLease
         startsAtEnd = plan.newest != nil
         holdsBackUntil = now.advanced(byNanoseconds: Self.holdBackNanoseconds)
     }
@@ -142,7 +145,8 @@ package struct Replay: GatewayReader {
         let consistency: Query.Consistency =
             hasBegun && !isStale ? .after(cursor.logEnd) : .of(stale: isStale, after: after)
         var request: SliceRequest = cursor.request(reach: access.reach)
-        if mayEnlarge(request) { request.byteLimit = sliceSize.bytes }
+        if mayEnlarge(request) || output.form.isPage { request.byteLimit = sliceSize.bytes }
+        if let count = output.form.wantedCount { request.matchLimit = count }
         actions.append(.query(consistency, request, anywhere: !hasBegun && after != nil))
     }
 
@@ -178,6 +182,14 @@ package struct Replay: GatewayReader {
         _ actions: inout [ExchangeAction]
     ) {
         isAsking = false
+        // The first slice has brought the directory up to date, as in a `DirectoryCheck`.
+        if checksLease, phase != .streaming, let lease,
+            state.directory?.lease(of: lease.subject) != lease
+        {
+            phase = .finished
+            actions += DirectoryCheck.planAgain
+            return
+        }
         guard slice.head.outcome == .found else {
             let location = String(decoding: slice.rows, as: UTF8.self)
             actions.append(

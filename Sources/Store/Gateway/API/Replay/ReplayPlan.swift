@@ -19,6 +19,8 @@ package struct ReplayPlan: Sendable {
     package var copyBeganAt: Timestamp?
     /// The subscription's lease when a page was asked for.
     var lease: LeaseRecord?
+    /// Whether `lease`, and so the start of the page, may come from a directory that lags.
+    var checksLease: Bool = false
 }
 
 extension ReplayPlan: RewindableReader {

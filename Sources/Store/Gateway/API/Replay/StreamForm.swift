@@ -145,6 +145,11 @@ package struct StreamForm: Sendable {
         if case .page(let page) = content { page.waitsUntil } else { nil }
     }
 
+    /// The rows that a page still asks for; nil for other forms.
+    var wantedCount: UInt32? {
+        if case .page(let page) = content { page.wantedCount } else { nil }
+    }
+
     /// Keep-alive bytes, which clients ignore; nil if this stream sends none.
     package var signOfLife: [UInt8]? {
         keepsAlive ? Array((isEventStream ? ":\n\n" : "\n").utf8) : nil

@@ -6,8 +6,11 @@ import Records
 
 /// The next events of a subscription, as one JSON object.
 package struct EventPage: Sendable {
-    /// Events of one where nothing else is asked for, and at most.
-    static let largestSize = 1_000
+    /// The most rows of a page without `limit`, and with it.
+    static let defaultSize: Int = 1_000
+    static let largestSize: Int = 10_000
+    /// The most bytes of rows. The row that would exceed it begins the next page.
+    static let byteLimit: Int = 16 * 1_024 * 1_024
     /// Seconds: a lease is good for that long when a page is asked for.
     static let longestWait: UInt64 = 30
 
@@ -36,7 +39,8 @@ package struct EventPage: Sendable {
     private let searchesUntil: Instant
     private var hasBegun = false
     private var count = 0
-    /// The sequence of the first event that had no room.
+    private var byteCount: Int = 0
+    /// The sequence of the first event that had no room, or the one after a restart row.
     private var next: UInt64?
 
     init(
@@ -50,24 +54,29 @@ package struct EventPage: Sendable {
         searchesUntil = max(waitsUntil, now.advanced(byNanoseconds: Self.searchNanoseconds))
     }
 
+    /// The rows to ask a node for. One more than fit shows where the next page begins.
+    var wantedCount: UInt32 { UInt32(size - count + 1) }
+
     /// `isAtEnd`: the log has nothing more yet.
     func isOver(isAtEnd: Bool, now: Instant) -> Bool {
         next != nil || now >= searchesUntil || isAtEnd && (count > 0 || now >= waitsUntil)
     }
 
-    /// Appends rows, each ended by a line feed, until one has no room.
+    /// Appends rows, each ended by a line feed, until one has no room or is a restart row.
     mutating func append(_ rows: Span<UInt8>, to output: inout [UInt8]) {
         begin(&output)
         var start = 0
         while start < rows.count, next == nil {
             let end = rows.lineFeed(from: start, end: rows.count)
             let row = rows.extracting(start..<end)
-            if count == size {
+            if count == size || count > 0 && byteCount + row.count > Self.byteLimit {
                 next = RowSequence(row).value
             } else {
                 JSONWriter.appendRaw(count == 0 ? "\n" : ",\n", to: &output)
                 output.append(row)
                 count += 1
+                byteCount += row.count
+                if RemovalRow.kind(ofRow: row) == .restart { next = RowSequence(row).value + 1 }
             }
             start = end + 1
         }

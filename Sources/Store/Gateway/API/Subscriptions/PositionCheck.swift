@@ -12,12 +12,12 @@ package struct PositionCheck: BufferedReader {
     let parameter: String
 
     /// Reads no event. The head of its reply has the end of the log.
-    package var firstQuestion: Query.Subject? {
-        .slice(
-            SliceRequest(
-                from: .zero, until: .zero, form: .rows, byteLimit: GatewayLimits.pageBytes,
-                filter: EventFilter()))
-    }
+    static let emptyRead: Query.Subject = .slice(
+        SliceRequest(
+            from: .zero, until: .zero, form: .rows, byteLimit: GatewayLimits.pageBytes,
+            filter: EventFilter()))
+
+    package var firstQuestion: Query.Subject? { Self.emptyRead }
 
     package func advance(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState

@@ -10,9 +10,6 @@ enum StartHint {
             ? "run `daybook subscription reset \(row.name) --from \(from)`"
             : "run `daybook sink resume \(row.name) --from \(from)`"
         return "it exists already, and stays at sequence \(row.position). To move it, \(remedy)"
-            + (row.sink == nil && row.wantsRemovals
-                ? ". After a `restart` row, delete it and create it again instead: "
-                    + "a reset would bring that row again" : "")
     }
 
     /// nil unless the row begins at the end of the log although its conditions name a past time.

@@ -4,7 +4,7 @@ import Ledger
 import PeerWire
 import Records
 
-/// Reading and acknowledging a subscription's events. Both need its lease.
+/// Reading and acknowledging a subscription's events. Reading needs its lease.
 enum SubscriptionReading {
     /// `Retry-After` while another reader has a lease whose end only the leader knows.
     private static let leasePollSeconds: Int64 = 5
@@ -37,7 +37,8 @@ enum SubscriptionReading {
         return .readLog(
             ReplayPlan(
                 access: access, slice: slice, newest: nil, form: StreamForm(page), follow: true,
-                stale: false, after: nil, copyBeganAt: row.copyBeganAt, lease: row.lease))
+                stale: false, after: nil, copyBeganAt: row.copyBeganAt, lease: row.lease,
+                checksLease: !request.memo.isDirectoryCurrent))
     }
 
     static func unreadable(_ cause: String, _ request: Request) -> RequestPlan {
@@ -63,6 +64,10 @@ enum SubscriptionReading {
         }
         let generation = request.parameters.number(.generation, in: 0...Int64.max, bytes)
         try request.parameters.validateInDeclaredOrder()
+        // The request has waited, and its restart row has moved the subscription to 0.
+        if let arrival = request.memo.generation, arrival != row.generation, row.hasRestarted {
+            return .subscription(row.name, of: row.application)
+        }
         if let generation, generation != row.generation.number {
             return request.problem(
                 409, "subscription-reset", "It was reset after that page. Read the next page.")
@@ -70,7 +75,10 @@ enum SubscriptionReading {
         // While the request waits, a reset may come, and the reader may claim its lease again.
         let arrival = request.memo.generation ?? row.generation
         request.memo.generation = arrival
-        guard let reader, let last, row.reader == reader, arrival == row.generation else {
+        // Without a generation, only the lease shows that the page is from after the last reset.
+        let needsLease: Bool = generation == nil || !state.logRules.acceptsAnyAcknowledgement
+        guard let reader, let last, row.reader == reader || !needsLease, arrival == row.generation
+        else {
             return inUse(row, request)
         }
         let position = Sequence(UInt64(last) + 1)
@@ -78,7 +86,11 @@ enum SubscriptionReading {
         if let check = PositionCheck.plan(for: position, parameter: "sequence", state) {
             return check
         }
-        return try record(row.lease.change(.hold, by: reader, position: position), request, &uses)
+        let use: LeaseChange =
+            row.reader == reader
+            ? row.lease.change(.hold, by: reader, position: position)
+            : row.lease.acknowledgement(before: position)
+        return try record(use, request, &uses)
     }
 
     /// An empty page as `lease`, `limit` and `wait` ask for it.
@@ -102,7 +114,7 @@ enum SubscriptionReading {
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         return EventPage(
             reader: reader ?? newReader(request, state), generation: row.generation,
-            size: size ?? EventPage.largestSize,
+            size: size ?? EventPage.defaultSize,
             waiting: seconds * 1_000_000_000, now: request.time.now)
     }
 

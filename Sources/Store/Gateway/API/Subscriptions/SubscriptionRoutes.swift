@@ -61,7 +61,8 @@ enum SubscriptionRoutes {
                 "the most events to return; 1000 by default"),
             .query("wait", .number(EventPage.longestWait), "seconds to wait if there is no event"),
         ], response: .json(EventPage.schema),
-        handler: withSubscription { row, request, _, state, uses throws(Refusal) in
+        handler: withSubscription(confirmsAbsence: true) {
+            row, request, _, state, uses throws(Refusal) in
             try SubscriptionReading.read(row, request, state, &uses)
         })
 
@@ -124,12 +125,17 @@ enum SubscriptionRoutes {
         ) throws(Refusal) -> RequestPlan
 
     /// Calls `handler` with the subscription that the path names, or responds with 404.
-    private static func withSubscription(_ handler: @escaping SubscriptionHandler) -> Route.Handler
-    {
+    /// `confirmsAbsence`: the leader is asked first, because a reader empties its copy after a 404.
+    private static func withSubscription(
+        confirmsAbsence: Bool = false, _ handler: @escaping SubscriptionHandler
+    ) -> Route.Handler {
         { request, bytes, state, features throws(Refusal) in
             let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.subscription(name, of: request.credential.application)
             else {
+                if confirmsAbsence, !request.memo.isDirectoryCurrent {
+                    return .readLog(DirectoryCheck())
+                }
                 return request.problem(404, "no-such-subscription", "There is none of this name.")
             }
             return try handler(row, &request, bytes, state, &features.subscriptionUses)

@@ -5,7 +5,7 @@ package import Records
 // directory shows that. A renewal needs no reply: a reader goes on for as long as the directory
 // names it.
 
-/// Claims, renewals and positions on their way to the leader, one for each subscription.
+/// Claims, renewals and positions on their way to the leader, one for each key.
 package struct WaitingSubscriptionUses {
     /// Subscriptions at once. Requests beyond it are `not-ready`.
     static let limit: Int = 65_536
@@ -15,9 +15,9 @@ package struct WaitingSubscriptionUses {
         var reportedAt: Instant?
     }
 
-    private var uses: [LeaseSubject: Waiting] = [:]
+    private var uses: [LeaseChange.Key: Waiting] = [:]
     /// Those that were not sent yet.
-    private var fresh: [LeaseSubject] = []
+    private var fresh: [LeaseChange.Key] = []
     /// When all are checked against the directory again.
     private var nextCheck: Instant = .zero
 
@@ -25,7 +25,7 @@ package struct WaitingSubscriptionUses {
 
     /// False when there is no room. Another reader's use replaces one only after that was sent.
     mutating func add(_ use: LeaseChange) -> Bool {
-        if let waiting = uses[use.subject], waiting.use.generation == use.generation {
+        if let waiting = uses[use.key], waiting.use.generation == use.generation {
             let isOther: Bool = waiting.use.holder != use.holder
             guard isOther ? waiting.reportedAt != nil : waiting.use.position < use.position else {
                 return true
@@ -33,8 +33,8 @@ package struct WaitingSubscriptionUses {
         } else if uses.count >= Self.limit {
             return false
         }
-        uses[use.subject] = Waiting(use: use)
-        fresh.append(use.subject)
+        uses[use.key] = Waiting(use: use)
+        fresh.append(use.key)
         return true
     }
 
@@ -48,18 +48,18 @@ package struct WaitingSubscriptionUses {
                 waiting.reportedAt == nil
                     || state.directory?.isNews(waiting.use, at: moment.wall) ?? true
             }
-            fresh = uses.keys.filter { subject in
-                uses[subject]?.reportedAt.map {
+            fresh = uses.keys.filter { key in
+                uses[key]?.reportedAt.map {
                     moment.now.nanoseconds(since: $0) >= WaitingSessionUses.reportNanoseconds
                 } ?? true
             }
         }
-        let due: [LeaseSubject] = Set(fresh.prefix(LeaseChange.limit)).sorted()
+        let due: [LeaseChange.Key] = Set(fresh.prefix(LeaseChange.limit)).sorted()
         fresh.removeFirst(min(fresh.count, LeaseChange.limit))
         var requests: [LeaseRequest] = []
-        for subject in due {
-            guard let use = uses[subject]?.use else { continue }
-            uses[subject]?.reportedAt = moment.now
+        for key in due {
+            guard let use = uses[key]?.use else { continue }
+            uses[key]?.reportedAt = moment.now
             requests.append(LeaseRequest(use))
         }
         return requests
@@ -67,7 +67,7 @@ package struct WaitingSubscriptionUses {
 
     /// Schedules all uses to be reported again, because the previous leader may have lost them.
     package mutating func reportAgain() {
-        for subject in uses.keys { uses[subject]?.reportedAt = nil }
+        for key in uses.keys { uses[key]?.reportedAt = nil }
         nextCheck = .zero
     }
 }
