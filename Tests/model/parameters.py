@@ -277,6 +277,8 @@ def read_routes(document):
             method, schemas, required = "POST", body["properties"], body.get("required", [])
         elif "get" in methods and path not in NOT_DRAWN:
             listed = [resolve(parameter) for parameter in methods["get"].get("parameters", [])]
+            # log_names.py covers the only header, Daybook-Log.
+            listed = [parameter for parameter in listed if parameter["in"] != "header"]
             method, schemas = "GET", {parameter["name"]: parameter["schema"] for parameter in listed}
             required = [parameter["name"] for parameter in listed if parameter.get("required")]
         else:

@@ -81,15 +81,20 @@ def lines(text):
     return [json.loads(line) for line in text.splitlines() if line]
 
 
-@pytest.mark.parametrize("client", [openapi_generator_go, openapi_generator_python, openapi_python_client])
-@pytest.mark.one_in(3)
-def test_a_generated_client_works(cluster, scratch, client):
+@pytest.fixture
+def token(cluster, scratch):
+    """A token for the client. It also saves the description as openapi.json."""
     if not TOOLS.exists():
         pytest.skip("the generators are not installed: tools/setup --checks")
     (scratch / "openapi.json").write_bytes(cluster.ask("GET", "/openapi.json").body)
     permissions = ("--permission", "audit_events_fmp/*", "--permission", "events/*")
     cluster.run("token", "create", "--application", "planox2", *permissions, "--out", scratch / "token")
-    token = (scratch / "token").read_text().strip()
+    return (scratch / "token").read_text().strip()
+
+
+@pytest.mark.parametrize("client", [openapi_generator_go, openapi_generator_python, openapi_python_client])
+@pytest.mark.one_in(3)
+def test_a_generated_client_works(cluster, scratch, token, client):
     bulk = [event("many"), event("many")]
 
     got = json.loads(client(scratch, cluster.url, token, json.dumps(event("one")), json.dumps(bulk)))
@@ -106,3 +111,21 @@ def test_a_generated_client_works(cluster, scratch, client):
     assert got["refusal"] == [400, 400, "invalid-param"]
     status, code, kind = got["problem"]
     assert (status, code) == (403, 403) and kind.endswith("permission-denied")
+    # The client has read a response with a member and a word that this release lacks.
+    assert got["later"] == "added"
+
+
+@pytest.mark.long_only
+def test_the_generated_swift_client_compiles_and_works(cluster, scratch, token):
+    # The generator's own code has a variable `container`, and so has the cluster's status.
+    openapi_generator(scratch, "swift6", "-o", "client", "--name-mappings", "container=isContainer")
+    sources = [*(scratch / "client" / "Sources").rglob("*.swift"), PROGRAMS / "with_generator.swift"]
+    flags = ("-swift-version", "6", "-whole-module-optimization", "-Onone", "-parse-as-library")
+    run(scratch, require("swiftc"), *flags, "-o", "program", *sources)
+    assert cluster.post("erased").status == 200
+    cluster.call("POST", "/v1/erasures", {"unique_id": "erased", "reason": "a test"})
+    log = cluster.ask("GET", "/health/live").header("daybook-log")
+
+    got = json.loads(run(scratch, scratch / "program", cluster.url, token, log, json.dumps(event("one"))))
+
+    assert got == {"receipt": ["one"], "search": ["one"], "page": ["erased", "one"], "other_log": ["409"]}

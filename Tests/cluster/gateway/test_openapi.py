@@ -1,11 +1,13 @@
 """GET /openapi.json: valid OpenAPI 3.1, every route in it, and a live gateway does what it says."""
 
+import json
 import re
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from support.description import exact, nodes, resolved
 from support.harness import SEED
 from support.routes import distinct_routes, known_routes
 from support.wire import ask, bearer
@@ -82,14 +84,70 @@ class TestDocument:
             assert operation["summary"] and len(operation["tags"]) == 1, route
             assert "200" in operation["responses"], route
 
-    def test_no_response_is_an_open_object_that_anything_matches(self, operations):
+    def test_no_response_is_an_open_object_that_anything_matches(self, document, operations):
         unchecked = []
         for route, operation in operations.items():
             content = operation["responses"]["200"].get("content", {})
-            schema = content.get("application/json", {}).get("schema", {})
+            schema = resolved(content.get("application/json", {}).get("schema", {}), document)
             if {"type": "object"} in (schema, schema.get("properties", {}).get("data")):
                 unchecked.append(route)
         assert unchecked == ["GET /openapi.json"]
+
+    def test_types_have_their_plainest_form(self, document):
+        for node in nodes(document):
+            assert not {"anyOf", "oneOf", "allOf", "const"} & node.keys(), node
+            assert "enum" not in node or node["type"] == "string", node
+
+    def test_responses_may_gain_members_and_words(self, document, operations):
+        responses = [operation["responses"] for operation in operations.values()]
+        for node in nodes([document["components"]["schemas"], responses]):
+            assert "enum" not in node, node
+            assert "properties" not in node or node["additionalProperties"] is True, node
+
+    def test_an_object_of_variants_fits_each_of_them(self, document):
+        def plain(schema):
+            return schema.get("type"), schema.get("$ref"), schema.get("items"), schema.get("properties")
+
+        merged = [node for node in nodes(document) if "x-variants" in node]
+        assert merged
+        for node in merged:
+            for variant in (resolved(variant, document) for variant in node["x-variants"]):
+                assert set(node.get("required", [])) <= set(variant["required"])
+                for name, member in variant["properties"].items():
+                    assert plain(member) == plain(node["properties"][name]), name
+
+    def test_only_the_exact_form_refuses_what_this_release_does_not_send(self, cluster, document):
+        # Not at the top: it would slow down every collection.
+        from jsonschema import Draft202012Validator
+
+        def fits(row, description):
+            schema = {"$ref": "#/components/schemas/FoundEvent", "components": description["components"]}
+            return Draft202012Validator(schema).is_valid(row)
+
+        assert cluster.post("found").status == 200
+        [row] = cluster.call("POST", "/api/v1/audit_events_fmp/index", {"q": "id:found"})["data"]["results"]
+        closed = exact(document)
+        assert fits(row, document) and fits(row, closed)
+        changed = [row | {"added": 1}, row | {"outcome": "added"}, row | {"erased": False}, {"sequence": 1}]
+        assert [(fits(one, document), fits(one, closed)) for one in changed] == [(True, False)] * 4
+
+    def test_every_operation_takes_the_name_of_the_log(self, operations):
+        for route, operation in operations.items():
+            assert [one["name"] for one in operation["parameters"] if one["in"] == "header"] == ["Daybook-Log"], route
+
+    def test_the_objects_of_common_operations_have_short_names(self, document, operations):
+        def unnamed(schema):
+            inner = [*schema.get("properties", {}).values(), *([schema["items"]] if "items" in schema else [])]
+            for one in inner:
+                yield from [one] if "properties" in one else unnamed(resolved(one, document))
+
+        common = {"create_event", "read_event", "read_event_history", "search_events", "get_event"}
+        common |= {"create_subscription", "get_subscription_events", "acknowledge_subscription"}
+        by_name = {operation["operationId"]: operation for operation in operations.values()}
+        for name in common:
+            schema = by_name[name]["responses"]["200"]["content"]["application/json"]["schema"]
+            assert "$ref" in schema and list(unnamed(resolved(schema, document))) == [], name
+        assert [name for name in [*by_name, *document["components"]["schemas"]] if len(name) > 36] == []
 
     def test_a_request_without_a_token_gets_what_the_document_says(self, cluster, operations):
         missing = [{"attr": "token", "message": "missing", "detail": "it is required"}]
@@ -132,16 +190,18 @@ def test_schemathesis_finds_nothing(cluster, scratch, amounts, surface, who):
     token = cluster.token if who == "application" else cluster.admin_token
     paths, checks = SURFACES[surface]
     (configuration := scratch / "schemathesis.toml").write_text(CONFIGURATION)
-    left_out = [
-        operation["operationId"]
-        for item in ask(cluster.port, "GET", "/openapi.json").json["paths"].values()
-        for operation in item.values()
-        if operation.get("x-streaming") or operation.get("x-destructive") or "422" in operation["responses"]
-    ]
-    assert {"get_v1_export", "post_v1_erasures"} <= set(left_out)
+    description = exact(ask(cluster.port, "GET", "/openapi.json").json)
+    left_out = []
+    for operation in (operation for item in description["paths"].values() for operation in item.values()):
+        # With a made-up Daybook-Log, a request would not reach its route.
+        operation["parameters"] = [one for one in operation["parameters"] if one["in"] != "header"]
+        if operation.get("x-streaming") or operation.get("x-destructive") or "422" in operation["responses"]:
+            left_out.append(operation["operationId"])
+    assert {"get_export", "post_erasures"} <= set(left_out)
+    (scratch / "openapi.json").write_text(json.dumps(description))
     command = [
         *(Path(sys.executable).with_name("schemathesis"), "--config-file", configuration),
-        *("run", f"{cluster.url}/openapi.json", "--checks", ",".join(checks), *paths),
+        *("run", "openapi.json", "--url", cluster.url, "--checks", ",".join(checks), *paths),
         *("--phases", "examples,coverage,fuzzing"),
         *(word for name in left_out for word in ("--exclude-operation-id", name)),
         *("-H", f"Authorization: Bearer {token}", "--seed", str(SEED), "--max-examples", str(EXAMPLES)),

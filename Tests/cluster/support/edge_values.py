@@ -53,9 +53,9 @@ class Request:
 
 def edge_values(name: str, schema: Values) -> list[Any]:
     """The values to try for one parameter."""
-    if name == "from" and "anyOf" in schema:
+    if name in ("from", "as_of") and schema["type"] == "string":
         return [*WRONG_TYPES, *NUMBERS, *TEXTS, *TIMES, "2199-12", f"{10**6}d", f"{2**64}d", "9" * 65]
-    if "anyOf" in schema or schema.get("type") == "array":
+    if schema.get("type") == "array":
         items = [*TEXTS, "a" * 255, "a" * 256, *(FILTERS if name == "filters" else [])]
         lists = [["not_host_name:" + "\x01" * 241] * count for count in (16, 17, 64, 65, 256)]
         return [*WRONG_TYPES, *([item] for item in items), *lists, [[]], ["\x01" * 255] * 64]
@@ -80,8 +80,10 @@ class Operation:
         self.method = method.upper()
         self.path = path
         self.name = f"{self.method} {path}"
-        self.places = {each["name"]: each["in"] for each in description.get("parameters", [])}
-        self.schemas = {each["name"]: each["schema"] for each in description.get("parameters", [])}
+        # Headers have a sweep of their own.
+        parameters = [each for each in description.get("parameters", []) if each["in"] != "header"]
+        self.places = {each["name"]: each["in"] for each in parameters}
+        self.schemas = {each["name"]: each["schema"] for each in parameters}
         self.required = [name for name, place in self.places.items() if place == "path"]
         content = description.get("requestBody", {}).get("content", {})
         self.is_base64 = "text/plain" in content

@@ -35,35 +35,39 @@ func main() {
 	configuration.Servers[0].URL = os.Args[1]
 	client := daybook.NewAPIClient(configuration)
 	ctx := context.WithValue(context.Background(), daybook.ContextAccessToken, os.Args[2])
-	var event daybook.PostApiV1AuditEventsFmpCreateRequest
+	var event daybook.CreateEventRequest
 	check(json.Unmarshal([]byte(os.Args[3]), &event))
 	var bulk []map[string]any
 	check(json.Unmarshal([]byte(os.Args[4]), &bulk))
 
-	create := client.AuditEventsFmpAPI.PostApiV1AuditEventsFmpCreate(ctx)
-	search := func(body daybook.PostApiV1AuditEventsFmpIndexRequest) (ids []string) {
-		index := client.AuditEventsFmpAPI.PostApiV1AuditEventsFmpIndex(ctx)
-		for _, row := range must(index.PostApiV1AuditEventsFmpIndexRequest(body).Execute()).Data.Results {
-			ids = append(ids, row.Event.GetUniqueId())
+	create := client.EventsAPI.CreateEvent(ctx)
+	search := func(body daybook.SearchEventsRequest) (ids []string) {
+		index := client.EventsAPI.SearchEvents(ctx)
+		for _, row := range must(index.SearchEventsRequest(body).Execute()).Data.Results {
+			ids = append(ids, row.GetUniqueId())
 		}
 		return ids
 	}
 
 	got := map[string]any{}
-	got["revision"] = must(create.PostApiV1AuditEventsFmpCreateRequest(event).Execute()).Data.Revision
-	got["first_search"] = search(daybook.PostApiV1AuditEventsFmpIndexRequest{})
-	got["bulk"] = text(client.EventsAPI.PostV1Events(ctx).RequestBody(bulk).Execute())
-	got["search"] = search(daybook.PostApiV1AuditEventsFmpIndexRequest{Q: daybook.PtrString("id:many")})
-	got["replay"] = text(client.EventsAPI.GetV1Events(ctx).Execute())
-	got["csv"] = text(client.ExportAPI.GetV1Export(ctx).Format("csv").Execute())
-	got["ndjson"] = text(client.ExportAPI.GetV1Export(ctx).Format("ndjson").Execute())
+	got["revision"] = must(create.CreateEventRequest(event).Execute()).Data.Revision
+	got["first_search"] = search(daybook.SearchEventsRequest{})
+	got["bulk"] = text(client.EventsAPI.PostEvents(ctx).RequestBody(bulk).Execute())
+	got["search"] = search(daybook.SearchEventsRequest{Q: daybook.PtrString("id:many")})
+	got["replay"] = text(client.EventsAPI.ReplayEvents(ctx).Execute())
+	got["csv"] = text(client.ExportAPI.GetExport(ctx).Format("csv").Execute())
+	got["ndjson"] = text(client.ExportAPI.GetExport(ctx).Format("ndjson").Execute())
 
 	event.StartTime = "soon"
-	_, response, err := create.PostApiV1AuditEventsFmpCreateRequest(event).Execute()
+	_, response, err := create.CreateEventRequest(event).Execute()
 	refusal := err.(*daybook.GenericOpenAPIError).Model().(daybook.Refusal400)
 	got["refusal"] = []any{response.StatusCode, refusal.Code, refusal.Status}
-	_, response, err = client.SinksAPI.GetV1Sinks(ctx).Execute()
+	_, response, err = client.SinksAPI.GetSinks(ctx).Execute()
 	problem := err.(*daybook.GenericOpenAPIError).Model().(daybook.Problem)
 	got["problem"] = []any{response.StatusCode, problem.Status, problem.Type}
+	var later daybook.Problem
+	check(json.Unmarshal([]byte(`{"type":"t","title":"t","status":400,"detail":"d","added":1,
+		"errors":[{"attr":"a","message":"added","detail":"d"}]}`), &later))
+	got["later"] = later.Errors[0].Message
 	check(json.NewEncoder(os.Stdout).Encode(got))
 }

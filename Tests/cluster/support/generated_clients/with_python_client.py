@@ -4,38 +4,39 @@ import json
 import sys
 
 from daybook_client import AuthenticatedClient, models
-from daybook_client.api.audit_events_fmp import post_api_v1_audit_events_fmp_create as create
-from daybook_client.api.audit_events_fmp import post_api_v1_audit_events_fmp_index as index
-from daybook_client.api.events import get_v1_events, post_v1_events
-from daybook_client.api.export import get_v1_export
-from daybook_client.api.sinks import get_v1_sinks
+from daybook_client.api.events import create_event, post_events, replay_events, search_events
+from daybook_client.api.export import get_export
+from daybook_client.api.sinks import get_sinks
 
 url, token, event, bulk = sys.argv[1:]
 client = AuthenticatedClient(url, token, raise_on_unexpected_status=True)
 
 
 def post(**changes):
-    body = models.PostApiV1AuditEventsFmpCreateBody(**json.loads(event) | changes)
-    return create.sync_detailed(client=client, body=body)
+    body = models.CreateEventBody(**json.loads(event) | changes)
+    return create_event.sync_detailed(client=client, body=body)
 
 
 def search(**parameters):
-    body = models.PostApiV1AuditEventsFmpIndexBody(**parameters)
-    return [row.unique_id for row in index.sync(client=client, body=body).data.results]
+    body = models.SearchEventsBody(**parameters)
+    return [row.unique_id for row in search_events.sync(client=client, body=body).data.results]
 
 
-items = [models.PostV1EventsJsonBodyItem.from_dict(item) for item in json.loads(bulk)]
+items = [models.PostEventsJsonBodyItem.from_dict(item) for item in json.loads(bulk)]
 got = {
     "revision": post().parsed.data.revision,
     "first_search": search(),
-    "bulk": post_v1_events.sync(client=client, body=items),
+    "bulk": post_events.sync(client=client, body=items),
     "search": search(q="id:many"),
-    "replay": get_v1_events.sync(client=client),
-    "csv": get_v1_export.sync(client=client, format_=models.GetV1ExportFormat.CSV),
-    "ndjson": get_v1_export.sync(client=client, format_=models.GetV1ExportFormat.NDJSON),
+    "replay": replay_events.sync(client=client),
+    "csv": get_export.sync(client=client, format_=models.GetExportFormat.CSV),
+    "ndjson": get_export.sync(client=client, format_=models.GetExportFormat.NDJSON),
 }
 refusal = post(start_time="soon")
 got["refusal"] = [refusal.status_code, refusal.parsed.code, refusal.parsed.status]
-problem = get_v1_sinks.sync_detailed(client=client)
+problem = get_sinks.sync_detailed(client=client)
 got["problem"] = [problem.status_code, problem.parsed.status, problem.parsed.type_]
+later = {"type": "t", "title": "t", "status": 400, "detail": "d", "added": 1}
+later["errors"] = [{"attr": "a", "message": "added", "detail": "d"}]
+got["later"] = models.Problem.from_dict(later).errors[0].message
 print(json.dumps(got))
