@@ -62,6 +62,13 @@ def test_the_verifiers_need_only_python_3_10():
     run_tool(".venv/bin/mypy", "--python-version", "3.10", *map(str, Path(ROOT, "tools").glob("verify_*.py")))
 
 
+def test_the_python_library_is_strictly_typed_for_python_3_10():
+    library = ("--python-version", "3.10", "--package", "daybook")
+    run_tool(
+        ".venv/bin/mypy", "--config-file=", "--strict", *library, environment={"MYPYPATH": "tools/python/src"}
+    )
+
+
 def test_the_console_needs_no_newer_browser_than_its_guide_names():
     found = [
         f"{file.name}:{number}: {advice}"

@@ -64,7 +64,8 @@ class Client:
         """Records an event, and returns once it is in the cluster or in the spool.
 
         The event has the members of the HTTP API, and needs `script_name` and `file_name`. A missing
-        `unique_id`, `host_name` or `start_time` is filled in. Times may be datetimes.
+        `unique_id`, `host_name` or `start_time` is filled in. Times may be datetimes. The server drops
+        unknown members, so put your own data into the list `notes`.
 
         Raises:
             Refused: The event or the token is not valid.
@@ -110,8 +111,9 @@ class Client:
     ) -> Run:
         """Records the block of a `with` statement as a job: its start, and its stop with the outcome.
 
-        An exception makes the outcome `failed`, and passes on. A failure to record goes to the error
-        handler. With `required` it is raised instead, unless the job has an exception of its own.
+        An exception makes the outcome `failed`, and passes on. The note `{"outcome": "failed"}` does so too.
+        A failure to record goes to the error handler. With `required` it is raised instead, unless the job
+        has an exception of its own.
         `file` is by default the name of this program, and `application` that of the token.
         """
         file = file or os.path.basename(sys.argv[0]) or "python"

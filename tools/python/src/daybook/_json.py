@@ -1,11 +1,22 @@
 """JSON as the API takes and sends it."""
 
 import json
+import re
 from collections.abc import Mapping
 from datetime import date, datetime
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
+
+# A row's members, and its text as the server sent it.
+ParsedRow = tuple[dict[str, Any], str]
+
+_NEXT_OBJECT = re.compile(r"[\s,]*(?=\{)")
+_decoder = json.JSONDecoder()
+# Python refuses integers of thousands of digits, and one such note must not stop every reader.
+_decoder_of_huge_numbers = json.JSONDecoder(
+    parse_int=lambda text: int(text) if len(text) < 640 else Decimal(text)
+)
 
 
 def _convert(value: object) -> object:
@@ -29,17 +40,32 @@ def encode(value: object) -> bytes:
     return _encode(value).encode("utf-8", "backslashreplace")
 
 
-def decode(text: bytes) -> Any:
+def _decode_at(text: str, start: int) -> tuple[Any, int]:
     try:
-        return json.loads(text)
+        return _decoder.raw_decode(text, start)
     except ValueError:
-        # Python refuses integers of thousands of digits, and one such note must not stop every reader.
-        return json.loads(
-            text, parse_int=lambda digits: int(digits) if len(digits) < 640 else Decimal(digits)
-        )
+        return _decoder_of_huge_numbers.raw_decode(text, start)
 
 
-def decode_lines(text: bytes) -> list[dict[str, Any]]:
+def decode(text: str) -> Any:
+    value, end = _decode_at(text, 0)
+    if text[end:].strip():
+        raise ValueError("there is text after the JSON value")
+    return value
+
+
+def decode_lines(data: bytes) -> list[ParsedRow]:
     """Parses NDJSON as one array, which is much faster than line by line."""
-    rows: list[dict[str, Any]] = decode(b"[%b]" % b",".join(filter(None, text.split(b"\n"))))
-    return rows
+    lines = list(filter(None, data.decode().split("\n")))
+    return list(zip(decode(f"[{','.join(lines)}]"), lines, strict=True))
+
+
+def take_rows(data: bytes, marker: str) -> tuple[list[ParsedRow], str]:
+    """Parses the objects that follow `marker` in a document. Also returns the document without them."""
+    text = data.decode()
+    first = start = text.index(marker) + len(marker)
+    rows = []
+    while found := _NEXT_OBJECT.match(text, start):
+        row, start = _decode_at(text, found.end())
+        rows.append((row, text[found.end() : start]))
+    return rows, text[:first] + text[start:]

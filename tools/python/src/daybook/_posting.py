@@ -100,7 +100,7 @@ class Poster:
         """Returns the server's result for each line. A `hurried` request tries each host once."""
 
         def read(response: Response) -> list[dict[str, Any]]:
-            results = _json.decode_lines(response.data)
+            results = [result for result, _ in _json.decode_lines(response.data)]
             if len(results) != len(lines):
                 raise ValueError(f"the response lists {len(results)} of {len(lines)} events")
             return results

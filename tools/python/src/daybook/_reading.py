@@ -3,15 +3,17 @@
 import math
 import time
 import uuid
-from collections.abc import Generator, Iterable
+from collections.abc import Callable, Generator, Iterable
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
+
+from urllib3 import BaseHTTPResponse as Response
 
 from . import _json
 from ._errors import MayLack, Refused
 from ._rows import Cursor, Event, Restart, Row, read_row
-from ._transport import BROKEN, Transport, read_json, read_lines
+from ._transport import BROKEN, Transport, read_lines
 
 # A quiet stream has an empty line this often. Pages and searches are given as long.
 WAIT_SECONDS = 15
@@ -24,9 +26,26 @@ def _url(path: str, parameters: dict[str, Any]) -> str:
     return f"{path}?{urlencode(given, quote_via=quote)}"
 
 
-def _events(rows: Iterable[dict[str, Any]], log: str) -> list[Event]:
-    origin = Cursor(log)
-    return [row for data in rows if isinstance(row := read_row(data, origin), Event)]
+class _Page(NamedTuple):
+    rows: list[Row]
+    rest: Any
+    """The response without its rows."""
+    log: str
+
+
+def _page_reader(marker: str) -> Callable[[Response], _Page]:
+    """Reads a response whose rows follow `marker`: those of an array, or else a single one."""
+
+    def read(response: Response) -> _Page:
+        parsed, rest = _json.take_rows(response.data, marker)
+        origin = Cursor(response.headers["Daybook-Log"])
+        rows = [row for data, text in parsed if (row := read_row(data, text, origin))]
+        return _Page(rows, _json.decode(rest) if marker.endswith("[") else {"data": {}}, origin.log)
+
+    return read
+
+
+_read_events, _read_results, _read_one = map(_page_reader, ('"events":[', '"results":[', '"data":'))
 
 
 class Reading:
@@ -62,14 +81,15 @@ class Reading:
             try:
                 row: Row | None = None
                 for rows in read_lines(response):
-                    attempts.reset()
-                    for data in rows:
+                    if rows:
+                        attempts.reset()
+                    for data, text in rows:
                         if "sequence" in data:
                             position = data["sequence"] + 1
                         elif data.get("replay") == "complete" and not follow:
                             response.drain_conn()
                             return
-                        if row := read_row(data, cursor):
+                        if row := read_row(data, text, cursor):
                             yield row
                             if type(row) is Restart:
                                 break
@@ -94,7 +114,9 @@ class Reading:
         is_first, is_waiting = True, False
         while True:
             try:
-                page, log = self._persist(path)
+                rows, page, log = self._transport.request(
+                    path, _read_events, attempts=self._transport.attempts(math.inf), wait=WAIT_SECONDS
+                )
             except Refused as error:
                 if error.status == "no-such-subscription" and error.log:
                     # If it were created first, a crash here would leave the caller's copy stale.
@@ -114,8 +136,7 @@ class Reading:
                 self._persist("/v1/subscriptions", settings, log)
             is_first = is_waiting = False
             self._report(page.get("may_lack", ()))
-            origin = Cursor(log)
-            if rows := [row for data in page.pop("events") if (row := read_row(data, origin))]:
+            if rows:
                 yield rows
             if "sequence" in page:
                 self._acknowledge(base, page, log)
@@ -130,37 +151,36 @@ class Reading:
             elif error.status not in ("subscription-reset", "other-log", "no-such-subscription"):
                 raise
 
-    def _persist(self, path: str, body: object = None, log: str | None = None) -> tuple[Any, str]:
-        """Repeats a subscription's request for as long as the cluster is unavailable."""
-        data, wait = (None, WAIT_SECONDS) if body is None else (_json.encode(body), 0)
+    def _persist(self, path: str, body: object, log: str | None = None) -> None:
+        """Repeats a subscription's command for as long as the cluster is unavailable."""
         headers = _JSON | {"Daybook-Log": log} if log else _JSON
         attempts = self._transport.attempts(math.inf)
-        return self._transport.request(path, read_json, data, headers, attempts, wait=wait)
+        self._transport.request(path, lambda response: response.data, _json.encode(body), headers, attempts)
 
     def revisions(self, unique_id: str, history: bool) -> list[Event]:
         """The current revision of an event, or with `history` all. It has none if it is unknown."""
         path = f"/api/v1/audit_events_fmp/{'history' if history else 'read'}"
         try:
-            body, log = self._transport.request(
-                path, read_json, _json.encode({"unique_id": unique_id}), _JSON
+            rows, body, _ = self._transport.request(
+                path, _read_results if history else _read_one, _json.encode({"unique_id": unique_id}), _JSON
             )
         except Refused as error:
             if any(fault.get("message") in ("unknown id", "erased") for fault in error.errors):
                 return []
             raise
         self._report(body["data"].get("may_lack", ()))
-        return _events(body["data"]["results"] if history else [body["data"]], log)
+        return [row for row in rows if isinstance(row, Event)]
 
     def search(self, query: str | None) -> Generator[Event, None, None]:
         page: dict[str, Any] = {"size": 1000}
         headers = _JSON
         while True:
             request = _json.encode({"q": query, "page": page})
-            body, log = self._transport.request(
-                "/api/v1/audit_events_fmp/index", read_json, request, headers, wait=WAIT_SECONDS
+            rows, body, log = self._transport.request(
+                "/api/v1/audit_events_fmp/index", _read_results, request, headers, wait=WAIT_SECONDS
             )
             self._report(body["data"].get("may_lack", ()))
-            yield from _events(body["data"]["results"], log)
+            yield from (row for row in rows if isinstance(row, Event))
             if body["data"].get("next") is None:
                 return
             page["after"], headers = body["data"]["next"], _JSON | {"Daybook-Log": log}

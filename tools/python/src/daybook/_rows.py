@@ -59,9 +59,12 @@ class _Member(Generic[T]):
 
 
 class Event:
-    """One revision of an event. `data` has the whole row, as the HTTP API describes it."""
+    """One revision of an event.
 
-    __slots__ = ("_origin", "data")
+    `data` has all members of the row, as the HTTP API describes them. `json` is the row as the server sent it.
+    """
+
+    __slots__ = ("_origin", "data", "json")
     __match_args__ = ("unique_id",)
 
     unique_id = _Member[str]()
@@ -72,8 +75,9 @@ class Event:
     file_name = _Member[str]()
     outcome = _Member[str]()
 
-    def __init__(self, data: dict[str, Any], origin: Cursor) -> None:
+    def __init__(self, data: dict[str, Any], json: str, origin: Cursor) -> None:
         self.data = data
+        self.json = json
         self._origin = origin
 
     @property
@@ -135,10 +139,10 @@ class Restart:
 Row = Event | Removal | Restart
 
 
-def read_row(data: dict[str, Any], origin: Cursor) -> Row | None:
+def read_row(data: dict[str, Any], text: str, origin: Cursor) -> Row | None:
     """The row of a read that began at `origin`, or None if readers ignore it."""
     if "unique_id" in data:
-        return None if data.get("erased") or data.get("compacted") else Event(data, origin)
+        return None if data.get("erased") or data.get("compacted") else Event(data, text, origin)
     if "removal" in data:
         ranges = [(first, last) for first, last in data["removal"]["sequences"]]
         return Removal(ranges, data["removal"]["reason"], str(origin._replace(next=data["sequence"] + 1)))

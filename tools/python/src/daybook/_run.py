@@ -34,7 +34,7 @@ class Run:
     def note(self, note: object) -> None:
         """Adds a JSON value, as it is now, to the notes of the stop."""
         try:
-            self._notes.append(_json.decode(_json.encode(note)))
+            self._notes.append(_json.decode(_json.encode(note).decode()))
         except (TypeError, ValueError) as error:
             self._failed("A note", error, self._required)
 
@@ -50,7 +50,8 @@ class Run:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        outcome = {"outcome": "ok"}
+        has_failed = any(isinstance(note, dict) and note.get("outcome") == "failed" for note in self._notes)
+        outcome = {"outcome": "failed" if has_failed else "ok"}
         if error is not None and not (isinstance(error, SystemExit) and error.code in (0, None)):
             outcome = {"outcome": "failed", "error": type(error).__name__}
         # The duration is measured, so that a clock that is set meanwhile cannot put the stop first.

@@ -6,7 +6,7 @@ import random
 import ssl
 import time
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import TypeVar
 
 import urllib3
 from urllib3 import BaseHTTPResponse as Response
@@ -21,6 +21,8 @@ T = TypeVar("T")
 CONNECT_SECONDS = 3.0
 SILENCE_SECONDS = 15.0
 LONGEST_PAUSE_SECONDS = 2.0
+# A body is sent in pieces, each with its own time limit, and a slow line gets a second for each.
+PIECE_BYTES = 128 * 1024
 # Further threads open a connection for each request.
 KEPT_CONNECTIONS = 64
 
@@ -51,7 +53,7 @@ class Attempts:
         elif any(isinstance(part, ssl.SSLCertVerificationError) for part in cause.args):
             self._untrusted += 1
         if self._untrusted == self._failures == self._hosts:
-            raise Error(f"{error}. Name the cluster's authority in `ca` or DAYBOOK_CA") from cause
+            raise Error(f"{error}. Check the address, and the authority in `ca` or DAYBOOK_CA") from cause
         ends_round = self._failures % self._hosts == 0
         left = self._deadline - time.monotonic()
         if left <= 0 and self._failures >= self._hosts:
@@ -114,8 +116,13 @@ class Transport:
         `wait` is the time for which the server may hold back its response on purpose.
         """
         silence = min(silence, self.timeout)
-        timeout = urllib3.Timeout(connect=min(CONNECT_SECONDS, silence), read=silence + wait)
         headers = {**self._headers, **headers}
+        pieces = None
+        if body is not None:
+            pieces = [body[start : start + PIECE_BYTES] for start in range(0, len(body), PIECE_BYTES)]
+            headers["Content-Length"] = str(len(body))
+            wait += len(body) // PIECE_BYTES
+        timeout = urllib3.Timeout(connect=min(CONNECT_SECONDS, silence), read=silence + wait)
         if self._process != os.getpid():
             self._open()  # A forked process must not share its parent's connections.
         host = self._host
@@ -124,7 +131,7 @@ class Transport:
                 response = self._pools[host].urlopen(
                     "GET" if body is None else "POST",
                     self._prefixes[host] + path,
-                    body,
+                    pieces,
                     headers,
                     retries=False,
                     redirect=False,
@@ -156,12 +163,7 @@ class Transport:
         return following
 
 
-def read_json(response: Response) -> tuple[Any, str]:
-    """The body and the name of the log."""
-    return _json.decode(response.data), response.headers["Daybook-Log"]
-
-
-def read_lines(response: Response) -> Iterator[list[dict[str, Any]]]:
+def read_lines(response: Response) -> Iterator[list[_json.ParsedRow]]:
     """Yields the rows of a stream as they arrive, and reads no further until the caller asks."""
     rest = b""
     while chunk := response.read1(65536, decode_content=True):
@@ -173,7 +175,9 @@ def _failure(response: Response) -> Error:
     code = response.status
     try:
         # The response to a post has a line for each event, and the worst of them explains its status.
-        body = max(_json.decode_lines(response.data), key=lambda line: line.get("code") == code)
+        body = max(
+            (line for line, _ in _json.decode_lines(response.data)), key=lambda line: line.get("code") == code
+        )
     except (ValueError, AttributeError):
         body = {"message": response.reason}  # The page of a proxy says no more than its status.
     status = body.get("title", body.get("status"))
