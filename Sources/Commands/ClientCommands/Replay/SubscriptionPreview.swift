@@ -21,6 +21,12 @@ extension ReplayQuery {
         conditions = try list.texts("filters", row).map(FilterArgument.init).map {
             ($0.name, $0.value)
         }
+        guard Set(conditions.map(\.name)).count == conditions.count else {
+            throw CommandFailure(
+                .refused,
+                "--dry-run cannot show a subscription with two filters of one name. Write them as a "
+                    + "query: daybook replay --from \(from ?? 0) --query QUERY")
+        }
         if let term = list.optionalText("search.term", row) {
             conditions.append(("search.term", term))
         }
