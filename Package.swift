@@ -101,7 +101,16 @@ let fuzzer: Target =
 
 let package = Package(
     name: "daybook",
+    // These concern only the library. The server and the commands need Linux.
+    platforms: [.macOS(.v15), .iOS(.v18)],
+    products: [.library(name: "DaybookClient", targets: ["DaybookClient"])],
     targets: [
+        // The library for other programs. Nothing of the server depends on it.
+        .target(
+            name: "DaybookClient",
+            dependencies: [.byName(name: "CCurl", condition: .when(platforms: [.linux]))],
+            swiftSettings: settings(of: "DaybookClient")),
+
         // C: the operating system and its libraries.
         .target(
             name: "CLinux", path: folder(of: "CLinux"),
@@ -397,4 +406,5 @@ if let tests = selectedTests {
         }
     }
     package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !needed.contains($0.name) }
 }

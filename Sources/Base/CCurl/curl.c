@@ -1,7 +1,6 @@
 #include "ccurl.h"
 
 #include <dlfcn.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,8 +96,6 @@ const char *daybook_curl_load(void) {
         if (library != NULL) dlclose(library);
         return reason;
     }
-    // With CURLOPT_NOSIGNAL, TLS of older releases raises it on a closed connection.
-    signal(SIGPIPE, SIG_IGN);
     int code = curl.global_init(GLOBAL_DEFAULT);
     return code == 0 ? NULL : curl.easy_strerror(code);
 }

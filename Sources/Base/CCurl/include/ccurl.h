@@ -57,6 +57,7 @@ enum {
 typedef long (*daybook_curl_callback)(void *context, int event, char *bytes, size_t count);
 
 /// Runs one transfer, and returns a CURLcode. `body`, unless NULL, is posted without a copy.
+/// The caller must ignore or block SIGPIPE, which TLS can raise on a closed connection.
 int daybook_curl_perform(daybook_curl *session, const void *body, size_t count,
                          daybook_curl_callback callback, void *context);
 

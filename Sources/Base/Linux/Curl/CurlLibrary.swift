@@ -1,4 +1,5 @@
 internal import CCurl
+internal import Glibc
 
 /// The system's libcurl. It is loaded when something is to be delivered, so that everything else
 /// runs without it.
@@ -16,6 +17,8 @@ package enum CurlLibrary {
     package static func problem(scheme: String) -> String? {
         let loadError: String? = isLoaded.withLock { isLoaded in
             if isLoaded { return nil }
+            // With CURLOPT_NOSIGNAL, TLS of older releases raises it on a closed connection.
+            signal(SIGPIPE, SIG_IGN)
             let reason: String? = unsafe daybook_curl_load().map { unsafe String(cString: $0) }
             isLoaded = reason == nil
             return reason

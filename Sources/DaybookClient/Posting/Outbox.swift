@@ -1,0 +1,124 @@
+// How posts use the spool, together with other tasks and programs:
+// 1. A post first sends what waits, unless somebody else holds the sender's lock.
+// 2. If nothing waits then, it goes to the cluster directly. Otherwise, or if the cluster is
+//    unavailable, it is appended to the spool.
+// 3. A writer tries the lock after appending, and a sender looks at the folder after unlocking.
+//    So one of them sees a file that arrives while the sender finishes.
+// 4. A file is removed only when each of its events is recorded, or kept in `refused/`.
+// 5. After a failure, posts go straight to the spool for a growing time.
+
+import Foundation
+import Synchronization
+
+final class Outbox: Sendable {
+    private struct Pause {
+        var length: Duration = .zero
+        var end: ContinuousClock.Instant = .now
+    }
+
+    private let spool: Spool
+    private let pause: Mutex<Pause> = .init(Pause())
+
+    init(_ spool: Spool) { self.spool = spool }
+
+    private var isPaused: Bool { pause.withLock { .now < $0.end } }
+
+    func post(_ batch: Batch, to gateways: Gateways) async throws -> [Result<Receipt, DaybookError>]
+    {
+        if try await sendWaitingUnlessPaused(to: gateways) {
+            do {
+                let results = try await batch.send(to: gateways, for: .zero)
+                pause.withLock { $0 = Pause() }
+                return results
+            } catch let error as DaybookError
+                where error.kind == .unavailable
+            {
+                beginPause(after: error, gateways)
+            }
+        }
+        try await spool.perform { try $0.append(batch.body) }
+        // The events are safe now, so a cancellation must not hide their receipts.
+        _ = try? await sendWaitingUnlessPaused(to: gateways)
+        return batch.ids.map { .success(Receipt(id: $0, data: nil)) }
+    }
+
+    func flush(to gateways: Gateways, timeout: Duration) async throws {
+        guard try await sendWaiting(to: gateways, timeout: timeout) else {
+            throw DaybookError(.unavailable, "events still wait: another sender has the spool")
+        }
+        pause.withLock { $0 = Pause() }
+    }
+
+    /// Returns whether a direct post may follow. Failures are reported, and leave the files waiting.
+    private func sendWaitingUnlessPaused(to gateways: Gateways) async throws -> Bool {
+        guard !isPaused else { return false }
+        do {
+            return try await sendWaiting(to: gateways, timeout: .zero)
+        } catch let error as DaybookError {
+            beginPause(after: error, gateways)
+            return false
+        }
+    }
+
+    private func beginPause(after error: DaybookError, _ gateways: Gateways) {
+        pause.withLock {
+            $0.length = min(max($0.length * 2, .milliseconds(500)), .seconds(5))
+            $0.end = .now + $0.length
+        }
+        gateways.report(error.prefixed("events wait in \(spool.folder)"))
+    }
+
+    /// Returns true when nothing waits, and false if somebody else is sending.
+    private func sendWaiting(to gateways: Gateways, timeout: Duration) async throws -> Bool {
+        // Even a post waits briefly, because steady posts would never let the other sender finish.
+        let patience = max(timeout, .milliseconds(100))
+        var deadline = ContinuousClock.now + patience
+        while try await !spool.perform({ try $0.waiting().isEmpty }) {
+            guard let lock = try await spool.perform({ try $0.lockForSending() }) else {
+                guard .now < deadline else { return false }
+                try await Task.sleep(for: .milliseconds(10))
+                continue
+            }
+            defer {
+                try? lock.close()
+                deadline = .now + patience
+            }
+            var files = try await spool.perform { try $0.claimWaiting() }[...]
+            while !files.isEmpty {
+                var bytes = 0
+                let fitting = files.prefix(Batch.countLimit).prefix {
+                    bytes += $0.bytes
+                    return bytes <= Batch.byteLimit
+                }
+                let group = Array(files.prefix(max(1, fitting.count)))
+                try await send(group, to: gateways, timeout: timeout)
+                files = files.dropFirst(group.count)
+            }
+        }
+        return true
+    }
+
+    private func send(_ files: [Spool.File], to gateways: Gateways, timeout: Duration) async throws
+    {
+        let contents = try await spool.perform { try files.map($0.lines(of:)) }
+        var batches = [Batch()]
+        for line in contents.joined() {
+            if !batches[batches.count - 1].hasRoom(for: line) { batches.append(Batch()) }
+            batches[batches.count - 1].append(line, id: "")
+        }
+        var results: ArraySlice<Result<Receipt, DaybookError>> = []
+        for batch in batches where !batch.lines.isEmpty {
+            results += try await batch.send(to: gateways, for: timeout)
+        }
+        for (file, lines) in zip(files, contents) {
+            var refusals: [(line: [UInt8], error: DaybookError)] = []
+            for case (let line, .failure(let error)) in zip(lines, results) {
+                refusals.append((line, error))
+            }
+            results = results.dropFirst(lines.count)
+            try await spool.perform { [refusals] in try $0.remove(file, keeping: refusals) }
+            let context = "a waiting event is kept in \(spool.folder)/refused/\(file.name)"
+            for (_, error) in refusals { gateways.report(error.prefixed(context)) }
+        }
+    }
+}

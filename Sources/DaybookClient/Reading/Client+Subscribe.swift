@@ -1,0 +1,137 @@
+// A subscription's reader repeats these steps:
+// 1. It asks for a page under its random lease, and waits while another reader has the lease.
+// 2. If the subscription is missing, it delivers a restart, and only then creates it. A crash in
+//    between repeats the restart, so no copy is left stale.
+// 3. It delivers the page, and acknowledges it with the page's log and generation. If either has
+//    changed, the next page says where to go on.
+
+import Foundation
+
+extension Client {
+    /// Reads the log while the cluster remembers the position, until the task is cancelled or an
+    /// error is thrown.
+    ///
+    /// ```swift
+    /// try await daybook.subscribe("copy") { rows in try table.apply(rows) }
+    /// ```
+    ///
+    /// A page is acknowledged when `process` returns. If it throws or the program ends, the page
+    /// comes again. One reader at a time has the subscription; another takes over about a minute
+    /// after its last request. Lost connections are reported to the error handler, and retried.
+    ///
+    /// - Parameters:
+    ///   - name: The subscription. If it is missing, a ``Row/restart(_:)`` is delivered, and it is
+    ///     created.
+    ///   - start: The sequence at which a new subscription begins.
+    ///   - query: Selects revisions. An existing subscription must have the same.
+    ///   - limit: The most rows in a page, up to 10,000; by default 1,000.
+    ///   - isolation: The actor on which `process` runs; by default the caller's.
+    ///   - process: Gets each page that has rows.
+    public func subscribe(
+        _ name: String, from start: Int = 0, query: String? = nil, limit: Int? = nil,
+        isolation: isolated (any Actor)? = #isolation, _ process: ([Row]) async throws -> Void
+    ) async throws {
+        let subscription = Subscription(gateways: gateways, name: name, query: query, limit: limit)
+        var isFirst = true
+        var reported: Set<String> = []
+        while true {
+            defer { isFirst = false }
+            let page = try await subscription.page(waits: !isFirst)
+            guard let rows = page.rows else {
+                let cursor = Cursor(log: page.log).description
+                try await process([.restart(Restart(reason: "missing", cursor: cursor))])
+                // A subscription that went missing may have been lost with the log of `start`.
+                try await subscription.create(from: isFirst ? start : 0)
+                continue
+            }
+            if isFirst, query != nil { try await subscription.create(from: start) }
+            gateways.report(
+                mayLack: page.body.mayLack, in: "subscription \(name)", reported: &reported)
+            if !rows.isEmpty { try await process(rows) }
+            try await subscription.acknowledge(page)
+        }
+    }
+}
+
+private struct Subscription {
+    struct Page {
+        let log: String
+        /// nil if the subscription is missing.
+        var rows: [Row]?
+        var body: JSONValue = [:]
+    }
+
+    let gateways: Gateways
+    let name: String
+    let query: String?
+    let limit: Int?
+    private let lease: String = UUID().uuidString.lowercased().filter { $0 != "-" }
+
+    func page(waits: Bool) async throws -> Page {
+        var request = Request(
+            ["v1", "subscriptions", name, "events"],
+            query: ["lease": lease, "wait": waits ? "20" : nil, "limit": limit?.description])
+        request.silenceLimit = .seconds(35)
+        request.isLongLived = true
+        var isStandby = false
+        while true {
+            do {
+                return try await gateways.call(request, for: nil, read: page(in:))
+            } catch let error as DaybookError where error.status == "no-such-subscription" {
+                return Page(log: error.log ?? "")
+            } catch let error as DaybookError where error.status == "subscription-in-use" {
+                if !isStandby {
+                    gateways.report(error.prefixed("waiting for subscription \(name)"))
+                }
+                isStandby = true
+                try await Task.sleep(for: error.retryAfter ?? .seconds(5))
+            }
+        }
+    }
+
+    private func page(in response: Response) async throws -> Page {
+        try await response.check()
+        let body = try await response.json()
+        guard response.headers["daybook-removals"] != nil else {
+            let advice = "create it with --removals, or use another name"
+            throw DaybookError(.refused, "subscription \(name) would keep erased events: \(advice)")
+        }
+        guard let lines = body["events"]?.array else { throw DaybookError.unexpected("no events") }
+        var cursor = Cursor(log: response.headers["daybook-log"] ?? "")
+        let rows = try lines.compactMap { try cursor.advance(over: $0) }
+        return Page(log: cursor.log, rows: rows, body: body)
+    }
+
+    /// Also succeeds if it exists with the same settings.
+    func create(from start: Int) async throws {
+        let settings = JSONValue(members: [
+            ("name", name), ("from", start), ("removals", true), ("q", query),
+        ])
+        try await send(Request(["v1", "subscriptions"], json: settings))
+    }
+
+    func acknowledge(_ page: Page) async throws {
+        guard let sequence = page.body["sequence"] else { return }
+        let position = JSONValue(members: [
+            ("sequence", sequence), ("lease", lease), ("generation", page.body["generation"]),
+        ])
+        var request = Request(["v1", "subscriptions", name, "acknowledge"], json: position)
+        request.headers["Daybook-Log"] = page.log
+        let outdated: [String?] = ["subscription-reset", "other-log", "no-such-subscription"]
+        do {
+            try await send(request)
+        } catch let error as DaybookError where outdated.contains(error.status) {
+            return
+        } catch let error as DaybookError where error.status == "subscription-in-use" {
+            // Only a cluster before `upgrade finish` refuses this. The page comes again, to whoever has the lease.
+            gateways.report(error.prefixed("a page of subscription \(name) took too long"))
+        }
+    }
+
+    private func send(_ request: Request) async throws {
+        try await gateways.call(request, for: nil) { response in
+            try await response.check()
+            _ = try await response.body()
+        }
+    }
+}
