@@ -48,16 +48,14 @@ def complete(event: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _requests(events: Iterable[Mapping[str, Any]]) -> Iterator[tuple[list[str], list[bytes]]]:
-    """Yields the ids and lines of each request."""
+    """Yields the ids and lines of each request. An event that is too large for one comes alone."""
     ids: list[str] = []
     lines: list[bytes] = []
     size = 0
     for event in map(complete, events):
         line = _json.encode(event)
-        if len(line) >= REQUEST_BYTES:
-            raise ValueError(f"the event {event['unique_id']!r} is larger than {REQUEST_BYTES} bytes")
         size += len(line) + 1
-        if size > REQUEST_BYTES or len(lines) == REQUEST_EVENTS:
+        if lines and (size > REQUEST_BYTES or len(lines) == REQUEST_EVENTS):
             yield ids, lines
             ids, lines, size = [], [], len(line) + 1
         ids.append(event["unique_id"])
@@ -88,6 +86,10 @@ class Poster:
     def post(self, events: Iterable[Mapping[str, Any]]) -> list[Receipt | Refused]:
         results: list[Receipt | Refused] = []
         for ids, lines in _requests(events):
+            if len(lines[0]) >= REQUEST_BYTES:
+                # A refusal of the whole request would block the spool for ever.
+                results.append(Refused(f"The event {ids[0]} is larger than 1 MiB"))
+                continue
             sent = self._send_or_spool(self._spool, lines) if self._spool else self._send(lines)
             results += map(_receipt, sent) if sent else (Receipt(id, spooled=True) for id in ids)
         return results

@@ -48,6 +48,16 @@ def _page_reader(marker: str) -> Callable[[Response], _Page]:
 _read_events, _read_results, _read_one = map(_page_reader, ('"events":[', '"results":[', '"data":'))
 
 
+def _with_removals(response: Response) -> Response:
+    if "Daybook-Removals" not in response.headers:
+        response.close()
+        raise Refused(
+            "A copy would keep erased events: create the subscription with --removals, and let proxies pass "
+            "the header Daybook-Removals"
+        )
+    return response
+
+
 class Reading:
     """One call that reads. It reports each reason for missing events once."""
 
@@ -66,11 +76,9 @@ class Reading:
             path = _url("/v1/events", parameters | {"from": cursor.next})
             headers = {"Prefer": "closing-row"} | ({"Daybook-Log": cursor.log} if cursor.log else {})
             try:
-                response = transport.request(
-                    path, lambda stream: stream, None, headers, attempts, wait=WAIT_SECONDS
-                )
+                response = transport.request(path, _with_removals, None, headers, attempts, wait=WAIT_SECONDS)
             except Refused as error:
-                if error.status != "other-log" or not error.log:
+                if error.status != "other-log" or not error.log or cursor == Cursor(error.log):
                     raise
                 cursor = Cursor(error.log)
                 yield Restart("restored", str(cursor))
@@ -109,13 +117,17 @@ class Reading:
         self, name: str, start: int | str | datetime, query: str | None, limit: int | None
     ) -> Generator[list[Row], None, None]:
         base, lease = f"/v1/subscriptions/{quote(name, safe='')}", uuid.uuid4().hex
-        path = _url(f"{base}/events", {"lease": lease, "limit": limit, "wait": WAIT_SECONDS})
+        path = _url(f"{base}/events", {"lease": lease, "limit": limit})
         settings = {"name": name, "from": start, "q": query, "removals": True}
         is_first, is_waiting = True, False
         while True:
             try:
+                # The first page does not wait, so that wrong settings show at once.
                 rows, page, log = self._transport.request(
-                    path, _read_events, attempts=self._transport.attempts(math.inf), wait=WAIT_SECONDS
+                    path if is_first else f"{path}&wait={WAIT_SECONDS}",
+                    lambda response: _read_events(_with_removals(response)),
+                    attempts=self._transport.attempts(math.inf),
+                    wait=WAIT_SECONDS,
                 )
             except Refused as error:
                 if error.status == "no-such-subscription" and error.log:
@@ -172,7 +184,7 @@ class Reading:
         return [row for row in rows if isinstance(row, Event)]
 
     def search(self, query: str | None) -> Generator[Event, None, None]:
-        page: dict[str, Any] = {"size": 1000}
+        page: dict[str, Any] = {"size": 1000, "seconds": 5}
         headers = _JSON
         while True:
             request = _json.encode({"q": query, "page": page})

@@ -50,8 +50,8 @@ class Run:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        has_failed = any(isinstance(note, dict) and note.get("outcome") == "failed" for note in self._notes)
-        outcome = {"outcome": "failed" if has_failed else "ok"}
+        stated = [str(note.get("outcome")).lower() for note in self._notes if isinstance(note, dict)]
+        outcome = {"outcome": next((word for word in reversed(stated) if word in ("ok", "failed")), "ok")}
         if error is not None and not (isinstance(error, SystemExit) and error.code in (0, None)):
             outcome = {"outcome": "failed", "error": type(error).__name__}
         # The duration is measured, so that a clock that is set meanwhile cannot put the stop first.
@@ -62,7 +62,7 @@ class Run:
                 outcome["message"] = str(error)[:MESSAGE_CHARACTERS].encode(errors="replace").decode()
             try:
                 self._post(stop | {"notes": [*self._notes, outcome]})
-            except (Refused, ValueError) as refusal:
+            except Refused as refusal:
                 if not self._notes:
                     raise
                 # Without a stop, the job would seem to run for ever.

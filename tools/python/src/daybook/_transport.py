@@ -38,31 +38,32 @@ class Attempts:
         self.reset()
 
     def reset(self) -> None:
-        self._failures = self._untrusted = 0
+        self._deadline: float | None = None
+        self._pause = 0.05
+        self._failures: list[Error] = []
 
     def failed(self, url: str, cause: Exception) -> None:
         """Returns when the next attempt is due, and raises if there is none."""
-        if self._failures == 0:
-            self._deadline = time.monotonic() + self._seconds
-            self._pause = 0.05
-        self._failures += 1
-        error = Unavailable(f"{url}: {cause}")
-        error.__cause__ = cause
+        if any(isinstance(part, ssl.SSLCertVerificationError) for part in cause.args):
+            error = Error(f"{url}: {cause}. Check the address, and the authority in `ca` or DAYBOOK_CA")
+        else:
+            error = Unavailable(f"{url}: {cause}")
         if isinstance(cause, Error):
             vars(error).update(vars(cause))
-        elif any(isinstance(part, ssl.SSLCertVerificationError) for part in cause.args):
-            self._untrusted += 1
-        if self._untrusted == self._failures == self._hosts:
-            raise Error(f"{error}. Check the address, and the authority in `ca` or DAYBOOK_CA") from cause
-        ends_round = self._failures % self._hosts == 0
-        left = self._deadline - time.monotonic()
-        if left <= 0 and self._failures >= self._hosts:
-            raise error
+        error.__cause__ = cause
+        self._failures.append(error)
+        self._deadline = self._deadline or time.monotonic() + self._seconds
         if self._report:
             self._report(error)
-        if ends_round:
-            time.sleep(max(0, min(left, max(self._pause * random.uniform(0.5, 1), error._retry_after))))
-            self._pause = min(2 * self._pause, LONGEST_PAUSE_SECONDS)
+        if len(self._failures) < self._hosts:
+            return
+        # A server's own words say more than a failed connection, and either may pass, unlike a wrong authority.
+        error = max(self._failures, key=lambda each: (each.status is not None, isinstance(each, Unavailable)))
+        left = self._deadline - time.monotonic()
+        if left <= 0 or not isinstance(error, Unavailable):
+            raise error
+        time.sleep(min(left, max(self._pause * random.uniform(0.5, 1), error._retry_after)))
+        self._pause, self._failures = min(2 * self._pause, LONGEST_PAUSE_SECONDS), []
 
 
 class Transport:
@@ -175,9 +176,8 @@ def _failure(response: Response) -> Error:
     code = response.status
     try:
         # The response to a post has a line for each event, and the worst of them explains its status.
-        body = max(
-            (line for line, _ in _json.decode_lines(response.data)), key=lambda line: line.get("code") == code
-        )
+        lines = [line for line, _ in _json.decode_lines(response.data)]
+        body = max(lines, key=lambda line: (line.get("code") == code, line.get("code") != 200))
     except (ValueError, AttributeError):
         body = {"message": response.reason}  # The page of a proxy says no more than its status.
     status = body.get("title", body.get("status"))
