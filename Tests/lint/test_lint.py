@@ -35,7 +35,7 @@ TOO_NEW = {
 
 def test_swift_format():
     files = ["Package.swift"]
-    for folder in ("Sources", "Tests", "tools"):
+    for folder in ("Sources", "Tests", "tools", "docs"):
         files += sorted(str(file.relative_to(ROOT)) for file in Path(ROOT, folder).rglob("*.swift"))
     for start in range(0, len(files), FILES_PER_RUN):
         batch = files[start : start + FILES_PER_RUN]

@@ -1,6 +1,5 @@
 """Keeps the table `events` of ./events.db equal to Daybook's events. You can kill it at any time."""
 
-import json
 import sqlite3
 
 import daybook
@@ -17,8 +16,7 @@ for row in daybook.Client().replay(after=cursor, follow=True):
     with db:  # One transaction stores the change and its cursor.
         match row:
             case daybook.Event(current=True):
-                values = (row.sequence, row.unique_id, json.dumps(row.data, default=str))
-                db.execute("REPLACE INTO events VALUES (?, ?, ?)", values)
+                db.execute("REPLACE INTO events VALUES (?, ?, ?)", (row.sequence, row.unique_id, row.json))
             case daybook.Removal():
                 db.executemany("DELETE FROM events WHERE sequence BETWEEN ? AND ?", row.ranges)
             case daybook.Restart():  # The table may be the only copy of what a restore lost.

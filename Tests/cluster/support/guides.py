@@ -18,6 +18,14 @@ def guide(words: str, page: str = BY_HAND) -> str:
     return textwrap.dedent(blocks[0])
 
 
+def program_of(page: str, language: str) -> str:
+    """The blocks of that language on a page, in order, except a package's manifest. `page` is a path."""
+    text = Path(ROOT, page).read_text(encoding="utf-8")
+    blocks: list[str] = re.findall(rf"(?ms)^```{language}\n(.*?)^```$", text)
+    assert blocks, f"{page} has no block of {language}"
+    return "\n".join(block for block in blocks if "swift-tools-version" not in block)
+
+
 def replaced(text: str, replacements: dict[str, str]) -> str:
     """Puts a test's paths and addresses into a block. Fails if the block lacks one of the originals."""
     for old, new in replacements.items():

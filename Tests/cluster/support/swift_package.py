@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from support.guides import guide, program_of
 from support.harness import ROOT
 
 # One folder for each checkout, outside it.
@@ -19,6 +20,8 @@ FOLDER = Path(tempfile.gettempdir(), "daybook-swift-" + hashlib.sha256(str(ROOT)
 REPOSITORY = FOLDER / "daybook"
 PACKAGE = FOLDER / "user"
 BUILD_SECONDS = 1200
+# The Swift blocks of each of these pages form a program.
+PAGES = {"readme": "README.md", "clients": "docs/guides/clients.md"}
 
 MANIFEST = """// swift-tools-version: 6.3
 import PackageDescription
@@ -29,6 +32,7 @@ let package = Package(
     platforms: [.macOS(.v15)],
     dependencies: [.package(url: "{url}", exact: "{version}")],
     targets: [
+        .systemLibrary(name: "SQLite3"),
 {targets}
     ]
 )
@@ -37,8 +41,10 @@ let package = Package(
 
 def sources() -> dict[str, str]:
     """The text of each program, by its name."""
-    files = sorted(Path(ROOT, "Tests/cluster/libraries/swift").glob("*.swift"))
-    return {file.stem: file.read_text() for file in files}
+    folders = ("Tests/cluster/libraries/swift", "docs/examples")
+    files = [file for folder in folders for file in sorted(Path(ROOT, folder).glob("*.swift"))]
+    texts = {file.stem: file.read_text() for file in files}
+    return texts | {name: program_of(page, "swift") for name, page in PAGES.items()}
 
 
 @functools.cache
@@ -49,9 +55,10 @@ def programs() -> dict[str, Path]:
     with open(FOLDER / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         version = _publish()
-        targets = (f'        .executableTarget(name: "{name}", dependencies: [daybook]),' for name in texts)
+        target = '        .executableTarget(name: "{}", dependencies: [daybook, "SQLite3"]),'
+        targets = map(target.format, texts)
         manifest = MANIFEST.format(url=REPOSITORY.as_uri(), version=version, targets="\n".join(targets))
-        files = {"Package.swift": manifest}
+        files = {"Package.swift": manifest, "Sources/SQLite3/module.modulemap": guide("sqlite3.h", "replay")}
         for name, text in texts.items():
             files[f"Sources/{name}/{'Program' if '@main' in text else 'main'}.swift"] = text
         _build(files)
