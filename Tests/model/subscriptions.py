@@ -13,6 +13,8 @@ from world import target
 NAMES = ("first", "second")
 # A reader that chooses its own lease keeps it through lost responses and restarts.
 LEASE = "0123456789abcdef" * 2
+# The lease of a reader that was too slow, and has lost the subscription to the first.
+LOST_LEASE = "fedcba9876543210" * 2
 
 
 def draw_start(world):
@@ -114,6 +116,8 @@ def read_page(world, subscription, limit):
 def acknowledge(world, subscription, sequence, generation=None):
     credential = world.model.credentials[subscription.credential]
     body = {"sequence": sequence, "lease": LEASE} | ({} if generation is None else {"generation": generation})
+    if generation is not None and sequence % 2:
+        body["lease"] = LOST_LEASE
     response = world.change("POST", f"/v1/subscriptions/{subscription.name}/acknowledge", body, credential)
     if response.status == 409:
         world.report(Violation("delivered", "a reader loses its lease", brief(response.body)))
@@ -134,7 +138,7 @@ def consume(world):
         create_subscription(world)
     if not (subscription := values.pick(world, world.model.subscriptions.values())):
         return False
-    page = read_page(world, subscription, world.random.choice((1, 3, 1000, 1000)))
+    page = read_page(world, subscription, world.random.choice((1, 3, 1000, 10_000)))
     if page and "sequence" in page:
         sequences = [row["sequence"] for row in page["events"]] or [page["sequence"]]
         other = max(values.sequence(world, 10**12), 0)

@@ -119,9 +119,6 @@ class SubscriptionTable(Table):
 
     def __init__(self, world: World, application: str) -> None:
         super().__init__(world, application)
-        self.subscribe()
-
-    def subscribe(self) -> None:
         body = {"name": SUBSCRIPTION, "from": 0, "removals": True}
         expect_status(self.world.change("POST", "/v1/subscriptions", body, self.reader), 200)
 
@@ -130,14 +127,19 @@ class SubscriptionTable(Table):
         page = world.get(target(f"{self.path}/events", {"lease": LEASE, "limit": 1000}), self.reader).json
         for row in page["events"]:
             if "restart" in row:
+                expect(row["sequence"], page["sequence"], "a restart row does not end its page", "copied")
                 self.clear()
-                expect_status(world.change("DELETE", self.path, credential=self.reader), 200, 404)
-                self.subscribe()
+                # The second is what a reader sends whose response was lost.
+                self.acknowledge(page, 200, 409)
+                self.acknowledge(page, 409)
                 return
             self.apply(row)
         if "sequence" in page:
-            body = {"sequence": page["sequence"], "lease": LEASE}
-            expect_status(world.change("POST", f"{self.path}/acknowledge", body, self.reader), 200)
+            self.acknowledge(page, 200)
+
+    def acknowledge(self, page: Any, *statuses: int) -> None:
+        body = {"sequence": page["sequence"], "lease": LEASE, "generation": page["generation"]}
+        expect_status(self.world.change("POST", f"{self.path}/acknowledge", body, self.reader), *statuses)
 
 
 class WebhookTable(Table):

@@ -284,7 +284,7 @@ class TestCopies:
 
     def test_a_start_or_permission_without_effect_is_pointed_out(self, copies):
         hint = copies.call("POST", body=COPY)["hint"]
-        assert "exists already" in hint and "After a `restart` row, delete it" in hint
+        assert "exists already" in hint and "subscription reset copy" in hint
         past = {"name": "plain", "q": "started:<2020-01-01"}
         assert "from now on" in copies.call("POST", body=past)["hint"]
         assert "hint" not in copies.call("POST", body=past | {"name": "whole", "from": 0})
