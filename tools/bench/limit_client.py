@@ -68,6 +68,14 @@ class Client:
     def json(self, request: Request) -> Any:
         return json.loads(self.call(request))
 
+    def stream(self, request: Request) -> Iterator[bytes]:
+        """Yields the body of the response as it arrives. The response must be a success."""
+        self.socket.sendall(request.encoded(self.token))
+        status = int(self._line().split()[1])
+        if status >= 300:
+            self._body(request, Response(status, b"".join(self._pieces())))
+        yield from self._pieces()
+
     def call_all(self, requests: Iterable[Request]) -> list[bytes]:
         """Pipelines the requests. The gateway handles them in order, and all must succeed."""
         bodies: list[bytes] = []
@@ -91,12 +99,15 @@ class Client:
 
     def _response(self) -> Response:
         status = int(self._line().split()[1])
+        return Response(status, b"".join(self._pieces()))
+
+    def _pieces(self) -> Iterator[bytes]:
+        """Reads the headers, and yields the body."""
         headers = dict(line.lower().split(b": ", 1) for line in iter(self._line, b""))
         if headers.get(b"transfer-encoding") != b"chunked":
-            return Response(status, self.input.read(int(headers.get(b"content-length", 0))))
-        chunks: list[bytes] = []
+            yield self.input.read(int(headers.get(b"content-length", 0)))
+            return
         while size := int(self._line(), 16):
-            chunks.append(self.input.read(size))
+            yield self.input.read(size)
             self._line()
         self._line()
-        return Response(status, b"".join(chunks))

@@ -80,6 +80,7 @@ class System:
     def __init__(self, directory: Path, port: int) -> None:
         self.directory = directory / self.name
         self.directory.mkdir()
+        self.first_port = port
         self.port = port
         self.servers: list[subprocess.Popen[bytes]] = []
 
