@@ -137,8 +137,9 @@ class TestDocument:
 
     def test_the_objects_of_common_operations_have_short_names(self, document, operations):
         def unnamed(schema):
-            inner = [*schema.get("properties", {}).values(), *([schema["items"]] if "items" in schema else [])]
-            for one in inner:
+            # The envelope's `session` leads to the objects of administration.
+            members = [one for name, one in schema.get("properties", {}).items() if name != "session"]
+            for one in [*members, *([schema["items"]] if "items" in schema else [])]:
                 yield from [one] if "properties" in one else unnamed(resolved(one, document))
 
         common = {"create_event", "read_event", "read_event_history", "search_events", "get_event"}
