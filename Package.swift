@@ -292,6 +292,7 @@ let package = Package(
         program("bench", path: "tools/bench/load", imports: ["Bytes", "Linux"]),
 
         // Tests mirror Sources.
+        tests(of: "DaybookClient"),
         tests(of: "Bytes"),
         tests(of: "Compression", imports: ["Bytes"]),
         tests(of: "Crypto", imports: ["Bytes"]),

@@ -91,10 +91,13 @@ extension Date: JSONConvertible {
     public var jsonValue: JSONValue { timestamp.jsonValue }
 
     var timestamp: String {
-        let microseconds = (timeIntervalSince1970 * 1e6).rounded()
-        let seconds = (microseconds / 1e6).rounded(.down)
-        let fraction = String(Int(exactly: microseconds - seconds * 1e6) ?? 0).zeroPadded(to: 6)
-        return "\(Date(timeIntervalSince1970: seconds).formatted(.iso8601).dropLast()).\(fraction)Z"
+        // The fraction is split off first, because a Double has few digits to spare.
+        let seconds = timeIntervalSinceReferenceDate.rounded(.down)
+        let fraction =
+            Int(exactly: ((timeIntervalSinceReferenceDate - seconds) * 1e6).rounded()) ?? 0
+        let whole = Date(timeIntervalSinceReferenceDate: seconds + Double(fraction / 1_000_000))
+        let digits = String(fraction % 1_000_000).zeroPadded(to: 6)
+        return "\(whole.formatted(.iso8601).dropLast()).\(digits)Z"
     }
 }
 

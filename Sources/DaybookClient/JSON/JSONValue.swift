@@ -57,7 +57,11 @@ public struct JSONValue: Sendable, CustomStringConvertible {
     /// Decodes the value as one of your own types. Dates are read as ISO 8601 text.
     public func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
         let decoder = JSONDecoder()
-        decoder.dateDecodingStrategy = .custom { try Date(String(from: $0), strategy: .iso8601) }
+        decoder.dateDecodingStrategy = .custom {
+            let text = try String(from: $0)
+            return try Date.ISO8601FormatStyle(includingFractionalSeconds: text.contains("."))
+                .parse(text)
+        }
         return try decoder.decode(type, from: Data(bytes))
     }
 

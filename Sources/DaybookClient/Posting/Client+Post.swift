@@ -14,7 +14,9 @@ extension Client {
     /// A refused event does not stop the others. The error that is then thrown has all
     /// ``DaybookError/results``.
     @discardableResult
-    public func post(_ events: some Sequence<Event>) async throws -> [Receipt] {
+    public func post(_ events: some Sequence<Event>, isolation: isolated (any Actor)? = #isolation)
+        async throws -> [Receipt]
+    {
         var results: [Result<Receipt, DaybookError>] = []
         do {
             var batch = Batch()
@@ -88,6 +90,8 @@ struct Batch: Sendable {
         request.body = body
         // A post that is not repeated can be spooled, and need not wait long.
         request.silenceLimit = min(request.silenceLimit, max(timeout, .seconds(2)))
+        // A large request gets another second for each 128 KiB.
+        request.silenceLimit += .seconds(bytes >> 17)
         return try await gateways.call(request, for: timeout) { response in
             guard response.headers["daybook-events"] != nil else {
                 try await response.check()

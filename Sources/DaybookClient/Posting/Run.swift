@@ -44,7 +44,7 @@ extension Client {
         let event = Event(id: id, script: script, file: file, application: application)
         let run = Run(id: event.id)
         try Task.checkCancellation()
-        try await record(event, required: required)
+        try await record("start", of: run, required: required) { try await post(event) }
         let value: Value
         do {
             value = try await job(run)
@@ -54,37 +54,46 @@ extension Client {
             let outcome: JSONValue = [
                 "outcome": "failed", "error": "\(type(of: error))", "message": message,
             ]
-            try? await stop(event, run, outcome: outcome, required: false)
+            try? await record("stop", of: run, required: false) {
+                try await stop(event, run, outcome)
+            }
             throw error
         }
         let stated = run.notes.withLock { $0 }.compactMap { $0["outcome"]?.string?.lowercased() }
         let outcome = stated.last { $0 == "ok" || $0 == "failed" } ?? "ok"
-        try await stop(event, run, outcome: ["outcome": outcome], required: required)
+        try await record("stop", of: run, required: required) {
+            try await stop(event, run, ["outcome": outcome])
+        }
         return value
     }
 
-    private func stop(_ start: Event, _ run: Run, outcome: JSONValue, required: Bool) async throws {
+    private func stop(_ start: Event, _ run: Run, _ outcome: JSONValue) async throws {
         var event = start
         event.stop = max(Date(), start.start)
         event.notes = run.notes.withLock { $0 } + [outcome]
-        let bytes = event.notes.jsonValue.bytes.count
-        if bytes > 65_536 {
-            // The server would refuse the stop, and the job would seem to run for ever.
-            let problem = "the notes are left out: they have \(bytes) bytes, and 65536 fit"
-            event.notes = [["notes_refused": problem], outcome]
-            gateways.report(DaybookError(.refused, problem).prefixed(event.script))
+        do {
+            // The server's limit is checked here, because a spooled stop would be refused too late.
+            guard event.notes.jsonValue.bytes.count <= 65_536 else {
+                throw DaybookError(.refused, "the notes are larger than 64 KiB")
+            }
+            try await post(event)
+        } catch let error as DaybookError where error.kind == .refused && event.notes.count > 1 {
+            // Without a stop, the job would seem to run for ever.
+            event.notes = [["notes_refused": error.description], outcome]
+            try await post(event)
+            throw error.prefixed("the stop was posted without its notes")
         }
-        try await record(event, required: required)
     }
 
-    private func record(_ event: Event, required: Bool) async throws {
+    private func record(
+        _ part: String, of run: Run, required: Bool,
+        _ post: @escaping @Sendable () async throws -> Void
+    ) async throws {
         do {
             // A task of its own does not inherit the job's cancellation.
-            _ = try await Task { try await post(event) }.value
+            try await Task(operation: post).value
         } catch let error as DaybookError where !required {
-            let moment = event.stop == nil ? "start" : "stop"
-            gateways.report(
-                error.prefixed("the \(moment) of the run \(event.id) may not be recorded"))
+            gateways.report(error.prefixed("recording the \(part) of the run \(run.id)"))
         }
     }
 }

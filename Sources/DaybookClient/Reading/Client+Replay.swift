@@ -41,6 +41,7 @@ private final class Replay {
     /// The moment from which the query's relative times count, in all streams.
     private var queryTime: String?
     private var stream: Response?
+    private var host: Int = 0
     private var isComplete: Bool = false
     private var reported: Set<String> = []
 
@@ -60,6 +61,7 @@ private final class Replay {
             do {
                 return try await read()
             } catch let error as DaybookError {
+                gateways.passOver(host)
                 if follow { gateways.report(error.prefixed("continuing a replay")) }
             }
         }
@@ -103,6 +105,7 @@ private final class Replay {
         let reasons = (response.headers["daybook-may-lack"] ?? "").split { $0 == "," || $0 == " " }
         gateways.report(mayLack: reasons.map(String.init), in: "the replay", reported: &reported)
         stream = response
+        self.host = host
     }
 
     /// The rows that have arrived. After an error the stream is closed, and the cursor unchanged.

@@ -84,7 +84,7 @@ private struct Subscription {
                     gateways.report(error.prefixed("waiting for subscription \(name)"))
                 }
                 isStandby = true
-                try await Task.sleep(for: error.retryAfter ?? .seconds(5))
+                try await Task.sleep(for: min(error.retryAfter ?? .seconds(1), .seconds(5)))
             }
         }
     }

@@ -11,17 +11,22 @@ public struct Results<Element: Sendable>: AsyncSequence, Sendable {
         fileprivate var source: Source?
         fileprivate var buffer: IndexingIterator<[Element]> = [].makeIterator()
 
-        public mutating func next() async throws -> Element? {
+        /// Runs on the loop's actor, so that a buffered element costs no switch of threads.
+        public mutating func next(isolation: isolated (any Actor)?) async throws -> Element? {
             while true {
                 try Task.checkCancellation()
                 if let element = buffer.next() { return element }
-                guard let elements = try await source?() else {
+                // Reading and parsing leave the actor. Nothing else can use this iterator meanwhile.
+                nonisolated(unsafe) let fetch = source
+                guard let elements = try await unsafe fetch?() else {
                     source = nil
                     return nil
                 }
                 buffer = elements.makeIterator()
             }
         }
+
+        public mutating func next() async throws -> Element? { try await next(isolation: nil) }
     }
 
     public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(source: makeSource()) }

@@ -129,8 +129,9 @@ extension Cursor {
     init(parsing text: String) throws {
         self.init()
         if text.isEmpty { return }
-        let parts = text.split(separator: ":")
-        guard parts.count == 3, parts[0].allSatisfy({ $0.isASCII && $0.isHexDigit }),
+        let parts = text.split(separator: ":", omittingEmptySubsequences: false)
+        guard parts.count == 3, !parts[0].isEmpty,
+            parts[0].allSatisfy({ $0.isASCII && $0.isHexDigit }),
             let next = Int(parts[1]), let seen = Int(parts[2]), next >= 0, seen >= 0
         else { throw DaybookError(.configuration, "\"\(text)\" is not the cursor of a row") }
         self.init(log: String(parts[0]), next: next, seen: seen)

@@ -47,7 +47,7 @@ final class Gateways: Sendable {
                     where error.kind == .unavailable || error.kind == .untrusted
                 {
                     firstFailure = firstFailure ?? .now
-                    preferred.store((host + 1) % urls.count, ordering: .relaxed)
+                    passOver(host)
                     failures.append(error.prefixed(urls[host]))
                     if timeout == nil { report(error.prefixed("retrying after \(urls[host])")) }
                 }
@@ -64,6 +64,9 @@ final class Gateways: Sendable {
             pause = min(pause * 2, .seconds(2))
         }
     }
+
+    /// Makes the next request begin at the host after this one.
+    func passOver(_ host: Int) { preferred.store((host + 1) % urls.count, ordering: .relaxed) }
 
     /// Tells the error handler why a read may lack events, unless `reported` shows that it knows.
     func report(mayLack reasons: [String], in read: String, reported: inout Set<String>) {
