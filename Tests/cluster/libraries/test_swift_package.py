@@ -1,6 +1,7 @@
 """The Swift library as a dependency of another package, and what only Swift has: tasks and cancellation."""
 
 import json
+from pathlib import Path
 
 import pytest
 from support import swift_package
@@ -29,11 +30,11 @@ def test_a_package_that_depends_on_a_tag_builds_nothing_of_the_server():
     assert pin["state"]["version"].startswith("1.0.")
 
     # This includes the targets of the system's libraries, which would need their -dev packages.
-    sources = swift_package.PACKAGE / ".build" / "checkouts" / "daybook" / "Sources"
-    others = {folder.name for folder in sources.glob("*/*") if folder.parent.name != "DaybookClient"}
-    assert {"Server", "COpenSSL", "CCurl"} <= others
+    folders = [path.relative_to(ROOT) for path in Path(ROOT, "Sources").glob("*/*")]
+    others = {folder for folder in folders if folder.parent.name != "DaybookClient"}
+    assert {"Server", "COpenSSL"} <= {folder.name for folder in others}
     plan = (built.parent / "debug.yaml").read_text()
-    assert {name for name in others if f"/{name}/" in plan.replace("DaybookClient/", "")} == {"CCurl"}
+    assert {folder.name for folder in others if f"/{folder}/" in plan} == {"CCurl"}
 
 
 def test_a_new_program_posts_and_replays(run_program):
