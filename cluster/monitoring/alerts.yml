@@ -362,7 +362,7 @@ groups:
             finding!~"disk-damages|disk-full|log-ahead|witness-failing|signing-stalled",
             finding!~"log-keys-differ|certificate-runs-out|compaction-failed",
             finding!~"erasures-pending|mail-stuck|sink-paused|sink-waiting",
-            finding!~"notifications-unread|voter-missing"}) > 0
+            finding!~"notifications-unread|voter-missing|subscription-overdue"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -425,6 +425,19 @@ groups:
           description: >-
             They wait in the log. A compaction that removes them does not wait for the sink.
           runbook_url: docs/guides/runbooks.md#a-sink-gets-no-events
+
+      # It waits for the finding, which gives a new or reset subscription a day to catch up.
+      - alert: DaybookSubscriptionOverdue  # subscription-overdue
+        expr: |
+          max without (instance) (daybook_subscription_oldest_unread_age_seconds) > 86400
+            and ignoring (application, subscription, finding)
+              max without (instance) (daybook_findings{finding="subscription-overdue"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Subscription {{ $labels.subscription }} is more than a day behind.
+          description: Its reader has stopped, is too slow, or does not acknowledge its pages.
+          runbook_url: docs/guides/runbooks.md#a-subscription-is-not-read
 
       - alert: DaybookNotificationsUnread  # notifications-unread
         expr: max without (instance) (daybook_mail_notifications_unread) > 0

@@ -34,6 +34,7 @@ METRICS_FILES = (
     "Sources/Store/Gateway/API/Features/Proofs/WitnessEncoder.swift",
     "Sources/Store/Gateway/API/Cluster/TopologyEncoder.swift",
     "Sources/Store/Gateway/API/Features/Scripts/ScriptMetrics.swift",
+    "Sources/Store/Gateway/API/Subscriptions/UnreadSearch.swift",
 )
 # Files that list names without their prefix, each before its help text.
 PREFIXED_METRICS = {

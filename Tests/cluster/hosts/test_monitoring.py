@@ -140,10 +140,11 @@ class Prometheus:
 
 @pytest.fixture(scope="class")
 def prometheus(cluster, scratch):
-    """Watches a cluster with two gateways, some load, an incident, and a sink that gets nothing."""
+    """Watches a cluster with two gateways, some load, an incident, and readers that get nothing."""
     program, prometheus = require("prometheus"), Prometheus()
     sink = {"name": "siem", "kind": "splunk", "address": f"https://127.0.0.1:{allocate(1)}"}
     cluster.call("POST", "/v1/sinks", sink)
+    cluster.call("POST", "/v1/subscriptions", {"name": "copy"})
     cluster.call("POST", "/v1/monitors", {"name": "backup", "query": "script:Backup"})
     now = datetime.now(UTC).isoformat()
     record(

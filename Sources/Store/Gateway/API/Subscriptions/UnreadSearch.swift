@@ -30,9 +30,12 @@ package struct UnreadTimes: Sendable {
 
     package func appendMetrics(_ state: GatewayState, to output: inout [UInt8]) {
         var text = Exposition()
-        for kind in ["sink", "subscription"] {
+        for (kind, name) in [
+            ("sink", "daybook_sink_oldest_unread_age_seconds"),
+            ("subscription", "daybook_subscription_oldest_unread_age_seconds"),
+        ] {
             text.metric(
-                "daybook_\(kind)_oldest_unread_age_seconds", "gauge",
+                name, "gauge",
                 "The age of the oldest revision that a \(kind) has yet to get; 0 if there is none.")
             for row in state.directory?.subscriptions ?? []
             where (row.sink != nil) == (kind == "sink") {
