@@ -21,6 +21,11 @@ def oldest(cluster):
     return {name: row["oldest_unread_at"] for name, row in rows(cluster).items()}
 
 
+def table_row(cluster, noun, name):
+    head, *lines = (re.split(r"  +", line.strip()) for line in cluster.run(noun, "list").stdout.splitlines())
+    return next(dict(zip(head, cells, strict=False)) for cells in lines if name in cells[:2])
+
+
 def samples(cluster):
     """The ages in /metrics, by the reader's name."""
     text = cluster.ask("GET", "/metrics").body.decode()
@@ -68,6 +73,9 @@ class TestLag:
             "trail": posted["hold"]["recorded_at"]
         }
         assert rows(cluster)["all"]["oldest_unread_age_seconds"] == 0
+        assert rows(cluster)["all"]["behind"] > 0
+        assert table_row(cluster, "subscription", "all")["BEHIND"] == "0"
+        assert table_row(cluster, "sink", "hook")["BEHIND"] == "0"
         await_ages(cluster, dict.fromkeys(SUBSCRIPTIONS + SINKS, 0) | {"trail": 1})
 
     def test_only_revisions_within_filter_and_reach_count(self, cluster, posted):
@@ -90,6 +98,8 @@ class TestLag:
         assert row["oldest_unread_age_seconds"] == pytest.approx(2 * DAY, abs=HOUR)
         for noun in ("subscription", "sink"):
             assert cluster.run(noun, "list").stdout.splitlines()[0].endswith("OLDEST UNREAD")
+        for noun, name in (("subscription", "all"), ("sink", "hook")):
+            assert table_row(cluster, noun, name)["BEHIND"] == f"<={rows(cluster)[name]['behind']}"
 
     def test_it_follows_acknowledgements_and_resets_and_outlasts_a_compaction(self, cluster, posted):
         cluster.run("replay", "--subscription", "all", token=cluster.token)

@@ -12,9 +12,10 @@ from support.amounts import scaled
 from support.cluster import TIMEOUT, USUAL_TOKEN
 from support.harness import BINARY, until
 from support.program import with_variables
+from support.releases import PREVIOUS, program
 from support.wire import event
 
-PAGE_ROWS = 1_000
+PAGE_ROWS = 10_000
 
 
 def post(cluster, *names, **fields):
@@ -47,13 +48,14 @@ def ids(rows):
 
 def read_lines(descriptor, count):
     """Takes at least that many lines from a pipe, or all that come."""
-    output = b""
-    while output.count(b"\n") < count:
+    output = bytearray()
+    while count > 0:
         assert select.select([descriptor], [], [], TIMEOUT)[0], "the command writes nothing"
-        if not (piece := os.read(descriptor, 512)):
+        if not (piece := os.read(descriptor, 4096)):
             break
         output += piece
-    return output
+        count -= piece.count(b"\n")
+    return bytes(output)
 
 
 def kill_at_pipe(cluster, name, count):
@@ -72,7 +74,7 @@ def kill_at_file(cluster, name, count):
         return path.read_bytes() if path.exists() else b""
 
     with spawn(cluster, name, "--out", path) as command:
-        until(lambda: command.has_exited() or written().count(b"\n") >= count, TIMEOUT, "it writes", 0.001)
+        until(lambda: command.has_exited() or written().count(b"\n") >= count, TIMEOUT, "it writes", 0.002)
         assert command.end(signal.SIGKILL) in (0, -signal.SIGKILL), command.said()
     return written()
 
@@ -82,8 +84,8 @@ class TestInterruptions:
     @pytest.fixture(scope="class")
     @classmethod
     def log(cls, server):
-        for page in range(3):
-            post(server, *(f"run-{page}-{number}" for number in range(PAGE_ROWS - 100)))
+        for part in range(3):
+            post(server, *(f"run-{part}-{number}" for number in range(PAGE_ROWS // 3 + 200)))
         return server.replay(token=server.token)
 
     @pytest.mark.parametrize("kill", [kill_at_pipe, kill_at_file])
@@ -92,7 +94,7 @@ class TestInterruptions:
         subscribe(server, name, "--from", "0")
         for _ in range(scaled(48)):
             # Around the end of a page, the acknowledgement is under way.
-            count = rng.choice((0, 1, PAGE_ROWS, PAGE_ROWS + 1, rng.randrange(2 * PAGE_ROWS)))
+            count = rng.choice((0, 1, PAGE_ROWS, PAGE_ROWS + 1, rng.randrange(len(log))))
             taken |= {row["sequence"]: row for row in whole_rows(kill(server, name, count))}
             passed = position(server, name)
             assert [row for row in log if row["sequence"] < passed and row["sequence"] not in taken] == []
@@ -114,6 +116,11 @@ class TestInterruptions:
         )
         assert whole_rows(done.stdout) == log[:1]
         assert replay(server, "head").rows == log
+
+    def test_a_dry_run_prints_all_pages_and_takes_none(self, server, log):
+        subscribe(server, "dry", "--from", "0")
+        assert replay(server, "dry", "--dry-run").rows == log
+        assert position(server, "dry") == 0
 
     @pytest.mark.parametrize("is_closed_first", [True, False], ids=["closed", "left-unread"])
     def test_a_page_that_fits_into_a_pipe_stays_unless_it_is_read(self, server, is_closed_first):
@@ -167,6 +174,9 @@ class TestFollowing:
         done = replay(cluster, "second-host", "--wait", "1", code=None)
         assert (done.returncode != 0, done.stdout) == (True, ""), done.stderr
 
+    def test_a_dry_run_does_not_wait_for_the_lease(self, cluster, follower):
+        assert replay(cluster, "second-host", "--dry-run", "--wait", "1").rows == []
+
     def test_after_a_reset_it_writes_the_rows_again(self, cluster, follower):
         cluster.run("subscription", "reset", "planox2/second-host", "--from", "0")
         follower[1](lambda names: names == ["first", "first"])
@@ -193,7 +203,46 @@ class TestFollowing:
     def test_other_selections_and_an_unknown_name_are_refused(self, cluster):
         for flags in ("--from 0", "--until 5", "--newest 1", "--filter running", "--query a", "--removals"):
             assert flags.split()[0] in replay(cluster, "second-host", *flags.split(), code=2).stderr
-        assert "no subscription of that name" in replay(cluster, "unknown", code=1).stderr
+        for flags in ((), ("--dry-run",)):
+            assert "no subscription of that name" in replay(cluster, "unknown", *flags, code=1).stderr
+        assert "--subscription" in cluster.run("replay", "--dry-run", code=2).stderr
+
+
+@pytest.mark.cluster(token_flags=USUAL_TOKEN)
+def test_a_dry_run_prints_what_the_reader_then_gets(server):
+    """The previewing token reaches more events than the subscriptions do."""
+    wide = server.run("token", "create", "--application", "planox2", "--reach", "all", "--json").json["token"]
+    selections = (
+        (),
+        ("--query", "host:fm1 OR host:fm2"),
+        ("--filter", "not_host_name:fm1", "--filter", "not_file_name:none"),
+        ("--filter", "application:planox2", "--filter", "since:2020-01-01", "--search", 'a "},'),
+        ("--removals", "--from", "0"),
+    )
+    post(server, "earlier")
+    for number, flags in enumerate(selections):
+        subscribe(server, f"s{number}", *flags)
+    for host in ("fm1", "fm2", "fm3"):
+        post(server, host, host_name=host, notes=['a "},\n]' if host == "fm3" else "b"])
+        server.append([event(f"foreign-{host}", application="planoorder", host_name=host)])
+    server.run("erase", "earlier", "--reason", "request")
+    for number, flags in enumerate(selections):
+        shown = server.run("replay", "--subscription", f"s{number}", "--dry-run", token=wide)
+        assert readers.subscription(server, f"s{number}").get("read_until") is None
+        assert shown.stdout == replay(server, f"s{number}").stdout != "", flags
+        assert replay(server, f"s{number}", "--dry-run").rows == []
+    subscribe(server, "twice", "--filter", "not_host_name:fm1", "--filter", "not_host_name:fm2")
+    assert "two filters" in replay(server, "twice", "--dry-run", code=1).stderr
+
+
+def test_it_reads_several_pages_of_the_previous_release(start_cluster):
+    old = start_cluster(serve=True, token_flags=USUAL_TOKEN, binary=program(PREVIOUS))
+    old.binaries["cli"] = BINARY
+    subscribe(old, "copy")
+    post(old, *(f"run-{number}" for number in range(1_100)))
+    log = old.replay(token=old.token)
+    assert replay(old, "copy", "--dry-run").rows == replay(old, "copy").rows == log
+    assert replay(old, "copy").rows == []
 
 
 def test_it_warns_once_that_a_compaction_had_removed_revisions_before_it_began(start_cluster):

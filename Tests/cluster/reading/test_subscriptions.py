@@ -154,10 +154,10 @@ class TestSubscriptions:
         assert owners == [("planoorder", "wide"), ("planox2", "all"), ("planox2", "errors")]
         assert rows[0]["next_sequence"] + rows[0]["behind"] - 1 == wide.sequence
         cells = cluster.run("subscription", "list").stdout.splitlines()[1].split()
-        members = ("application", "name", "reach", "made_by", "next_sequence", "behind")
-        assert cells[: len(members)] == [str(rows[0][member]) for member in members]
+        members = ("application", "name", "reach", "made_by", "next_sequence")
+        assert cells[:6] == [*(str(rows[0][member]) for member in members), f"<={rows[0]['behind']}"]
         assert cluster.ask("GET", "/v1/cluster/subscriptions", token=cluster.token).status == 403
-        assert "permission-denied" in cluster.run("subscription", "list", token=cluster.token, code=1).stderr
+        assert "planoorder" not in cluster.run("subscription", "list", token=cluster.token).stdout
 
     def test_after_these_refusals_the_event_is_still_there(self, wide):
         wide.reader.token = wide.tokens["all"]
