@@ -3,7 +3,8 @@
 import daybook
 
 with daybook.Client(spool="spool") as client:
-    receipt = client.post({"script_name": "Open shop", "file_name": "Orders.fmp12"})
+    event = {"script_name": "Open shop", "file_name": "Orders.fmp12", "notes": [{"outcome": "ok"}]}
+    receipt = client.post(event)
     print(receipt.unique_id, "waits in the spool" if receipt.spooled else "is recorded")
 
     with client.run("Import orders", file="Orders.fmp12") as run:

@@ -4,7 +4,8 @@ import DaybookClient
 
 let client = try Client(spool: "spool")
 
-let receipt = try await client.post(Event(script: "Open shop", file: "Orders.fmp12"))
+let event = Event(script: "Open shop", file: "Orders.fmp12", notes: [["outcome": "ok"]])
+let receipt = try await client.post(event)
 print(receipt.id, receipt.spooled ? "waits in the spool" : "is recorded")
 
 try await client.run("Import orders", file: "Orders.fmp12") { run in

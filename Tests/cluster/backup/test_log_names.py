@@ -6,7 +6,6 @@ import json
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 from pathlib import Path
@@ -15,7 +14,6 @@ from types import SimpleNamespace
 import pytest
 from support import sink_payloads
 from support.cluster import TIMEOUT
-from support.guides import guide, replaced
 from support.harness import BINARY, until
 from support.program import with_variables
 from support.restoring import restore
@@ -135,15 +133,9 @@ def back_up(server):
     server.run("backup", server.directory / "backup")
 
 
-def guide_reader(server):
-    """The program of the clients guide that reads a subscription."""
-    return replaced(guide("import os, socket", "clients"), {"http://127.0.0.1:7400": server.url})
-
-
 @pytest.fixture(scope="class")
 def overtaken(server):
     """A follower and an import that ran while the log was restored, and the name of the first log."""
-    server.call("POST", "/v1/subscriptions", {"name": "fms01"})
     back_up(server)
     first_log, checkpoint = log_name(server), server.directory / "pipe-checkpoint"
     with (
@@ -294,17 +286,6 @@ class TestRunningClients:
         assert "new-11" in server.run(*resume, log_name(server)).stdout
         assert server.run(*resume, overtaken.first_log, code=1).stdout == ""
         server.run(*resume, "x\r\nHost: y", code=2)
-
-    def test_the_reader_of_the_guide_does_not_acknowledge_into_a_restored_log(self, server):
-        # Its first print waits for a line, so that the restore falls between page and acknowledgement.
-        pause = (
-            "import builtins, sys\ndef print(text): builtins.print(text, flush=True); sys.stdin.readline()\n"
-        )
-        with running(server, sys.executable, "-c", pause + guide_reader(server)) as reader:
-            reader.await_output("new-0")
-            restore(server, server.directory / "backup")
-            reader.feed([""] * 12)
-            reader.expect_failure("restored")
 
 
 @pytest.mark.parametrize("kind", ["splunk", "syslog", "otlp"])

@@ -178,7 +178,6 @@ def test_the_commands_for_first_setup(terminal, server):
 
 def test_the_commands_for_clients(terminal, server):
     use_application_token(terminal, server)
-    terminal.run(guide('"rows": 1200', "clients"), "action-successful")
     row = ",Import,fm1,A.fmp12,11/24/2026 08:15:30\n"
     terminal.write("events.csv", f"unique_id,script_name,host_name,file_name,start_time\ncsv-1{row}")
     terminal.write("scripts.csv", f"UUID,Script,Server,file_name,start_time\ncsv-2{row}")
@@ -188,11 +187,11 @@ def test_the_commands_for_clients(terminal, server):
     )
     terminal.run(guide("@events.ndjson", "clients"), '"duplicate":false')
     terminal.run(guide("gzip -c", "docs/reference/http-api.md"), '"duplicate":true')
-    rows = terminal.run(replaced(guide("from=0&follow", "clients"), {"&follow=true": ""}))
-    assert "csv-1" in rows and "csv-2" in rows
-    terminal.variables |= {"LOG": server.ask("GET", "/health/live").header("daybook-log"), "CURSOR": "0"}
-    terminal.run(guide("$CURSOR", "clients"), "csv-1")
-    terminal.run(guide('"name":"fms01"', "clients") + "daybook subscription list --token-file admin-token")
+    read = replaced(guide("NEXT", "clients"), {"&follow=true": ""})
+    rows = [json.loads(line) for line in terminal.run(read).splitlines()]
+    assert [row["unique_id"] for row in rows[-3:]] == ["csv-1", "csv-2", "from-file"]
+    log = server.ask("GET", "/health/live").header("daybook-log")
+    assert json.loads(terminal.run(f"LOG={log} NEXT={rows[-2]['sequence'] + 1}\n{read}")) == rows[-1]
     terminal.run(guide('"running"', "clients"), "from-file")
     terminal.run(guide("application update", "filemaker"))
 

@@ -1,22 +1,14 @@
-"""Copies equal `search`: the guide's own program, which is killed at random, a subscription and a webhook."""
+"""Copies equal `search`: the example reader, which is killed at random, a subscription and a webhook."""
 
-import contextlib
-import functools
-import itertools
 import json
-import os
-import signal
-import sqlite3
-import subprocess
-import sys
 import time
 
 import pytest
 from support import receivers
 from support.cluster import TIMEOUT
 from support.expiry import expire, expiring, record
-from support.guides import guide, replaced
 from support.harness import until
+from support.library_site import Example
 from support.ports import allocate
 from support.restoring import restore
 from support.two_applications import create_user, log_in
@@ -26,47 +18,6 @@ STOP = {"stop_time": "2026-11-24T03:12:00Z", "notes": [{"outcome": "failed"}]}
 SUBSCRIPTIONS = "/v1/subscriptions"
 COPY = {"name": "copy", "from": 0, "removals": True}
 LEASE = "ab" * 16
-# Once the program has passed the sequence, it stays between storing the next row and storing its position.
-HOLD = """
-    CREATE TRIGGER hold BEFORE UPDATE ON position WHEN OLD.next > {sequence} BEGIN
-        SELECT count(*) FROM (WITH RECURSIVE endless AS (SELECT 1 UNION ALL SELECT 1 FROM endless) SELECT * FROM endless);
-    END"""
-
-
-class Consumer:
-    """The guide's program."""
-
-    def __init__(self, server, directory):
-        self.directory, self.token = directory, server.token
-        self.text = replaced(guide("import http.client", "replay"), {"http://127.0.0.1:7400": server.url})
-        directory.mkdir()
-        self.start()
-
-    def start(self):
-        environment = {"DAYBOOK_TOKEN": self.token, "PATH": os.defpath}
-        self.process = subprocess.Popen([sys.executable, "-S", "-c", self.text], cwd=self.directory, env=environment)
-
-    def kill(self):
-        self.process.kill()
-        assert self.process.wait() == -signal.SIGKILL
-
-    def select(self, statement):
-        """Empty until the program has made its tables."""
-        assert self.process.poll() is None
-        if not (self.directory / "events.db-wal").exists():
-            return []
-        with contextlib.closing(sqlite3.connect(self.directory / "events.db")) as database:
-            try:
-                return database.execute(statement).fetchall()
-            except sqlite3.OperationalError:
-                return []
-
-    def execute(self, script):
-        with contextlib.closing(sqlite3.connect(self.directory / "events.db")) as database:
-            database.executescript(script)
-
-    def table(self):
-        return summary(json.loads(text) for (text,) in self.select("SELECT json FROM events"))
 
 
 def summary(rows):
@@ -114,7 +65,7 @@ class Copies:
     def read_subscription(self):
         page = self.call("GET", f"/copy/events?lease={LEASE}")
         self.subscribed += page["events"]
-        self.call("POST", "/copy/acknowledge", {"sequence": page["sequence"], "lease": LEASE})
+        self.call("POST", "/copy/acknowledge", {name: page[name] for name in ("sequence", "lease", "generation")})
         return table_of(self.subscribed)
 
     def delivered(self):
@@ -127,7 +78,7 @@ class Copies:
         """Returns the ids of the application's events."""
         own = self.search(self.server.token)
         for name, table, wanted in (
-            ("the program", self.consumer.table, own),
+            ("the program", lambda: summary((self.consumer.table() or {}).values()), own),
             ("the subscription", self.read_subscription, own),
             ("the webhook", lambda: table_of(self.delivered()), self.search()),
         ):
@@ -154,7 +105,7 @@ class TestCopies:
             flags = ("--kind", "webhook", "--removals", "--from", "0", "--batch")
             server.run("sink", "create", "copy", f"http://127.0.0.1:{receiver.port}/hook", *flags)
             assert server.call("POST", SUBSCRIPTIONS, COPY, token=server.token)["removals"]
-            consumer = Consumer(server, scratch / "consumer")
+            consumer = Example("python", server.client_variables(server.token), server.directory)
             yield Copies(server, consumer, receiver, rng)
             consumer.kill()
 
@@ -205,11 +156,12 @@ class TestCopies:
 
     def test_after_a_restore_each_reader_starts_again_once(self, copies, scratch):
         server = copies.server
+        copies.call("POST", body=COPY | {"name": "piped"})
         server.run("backup", scratch / "backup")
         copies.post_runs("lost")
         server.run("erase", "c-1", "--reason", "request")
         copies.assert_right()
-        ((position,),) = copies.consumer.select("SELECT next FROM position")
+        position = server.replay()[-1]["sequence"] + 1
         copies.consumer.kill()
         restore(server, scratch / "backup")
         assert record(server, *(f"d-{number}" for number in range(100)))[-1]["sequence"] > position
@@ -220,9 +172,9 @@ class TestCopies:
 
         copies.read_subscription()
         assert [row["restart"] for row in copies.subscribed if "restart" in row] == [{"reason": "restored"}]
-        copies.subscribed = []
-        copies.call("DELETE", "/copy")
-        copies.call("POST", body=COPY)
+        piped = server.run("replay", "--subscription", "piped", token=server.token)
+        assert "no longer right" in piped.stderr and table_of(piped.rows) == copies.search(server.token)
+        copies.call("DELETE", "/piped")
 
         until(lambda: server.call("GET", "/v1/sinks")["sinks"][0]["state"] == "paused", TIMEOUT, "a pause", 0.1)
         assert "daybook sink resume copy" in server.run("doctor", code=1).stdout
@@ -231,28 +183,8 @@ class TestCopies:
         server.run("sink", "resume", "copy", "--from", "0")
         found = copies.assert_right()
         assert "c-1" in found and "lost-1" not in found
-        assert copies.consumer.select("SELECT 1 FROM set_aside WHERE json ->> 'unique_id' = 'lost-1'")
-
-    def test_the_program_obeys_a_restart_row_after_its_position(self, copies):
-        copies.consumer.kill()
-        copies.consumer.execute("UPDATE position SET next = 1; DELETE FROM events; INSERT INTO events VALUES (1000000, 'stale', '')")
-        copies.consumer.start()
-        until(lambda: copies.consumer.select("SELECT 1 FROM position WHERE restart NOTNULL"), TIMEOUT, "a restart")
-        copies.assert_right()
-
-    def test_the_program_is_killed_while_it_catches_up(self, copies, rng):
-        copies.consumer.kill()
-        receipts = record(copies.server, *(f"e-{number}" for number in range(900)))
-        for sequence in sorted(receipt["sequence"] for receipt in rng.sample(receipts[:-1], 4)):
-            copies.consumer.execute(HOLD.format(sequence=sequence))
-            copies.consumer.start()
-            has_passed = functools.partial(copies.consumer.select, f"SELECT 1 FROM position WHERE next > {sequence}")
-            until(has_passed, TIMEOUT, f"it has passed {sequence}")
-            assert "e-899" not in copies.consumer.table()
-            copies.consumer.kill()
-            copies.consumer.execute("DROP TRIGGER hold")
-        copies.consumer.start()
-        assert "e-899" in copies.assert_right()
+        assert "lost-1" in copies.consumer.table("set_aside")
+        assert sum("restart" in row for row in copies.subscribed) == 1
 
     def test_requests_that_cannot_have_the_rows_are_refused(self, copies):
         server = copies.server
@@ -304,14 +236,13 @@ class TestCopies:
 
     def test_a_backup_of_a_sink_that_awaited_its_refill_tells_the_receiver_again(self, copies):
         server = copies.server
-        copies.consumer.kill()
+        copies.post_runs("e")
+        copies.assert_right()
         restore(server, server.directory / "backup-while-paused")
         until(lambda: server.call("GET", "/v1/sinks")["sinks"][0]["state"] == "paused", TIMEOUT, "a pause", 0.1)
-        assert "e-899" in table_of(copies.delivered())
+        assert "e-39" in table_of(copies.delivered())
         server.run("sink", "resume", "copy")
         assert_becomes(lambda: table_of(copies.delivered()), copies.search(), "the webhook")
-
-
 
 
 def test_a_session_does_not_delete_its_own_subscription_in_place_of_a_namesake(start_cluster):
@@ -322,39 +253,3 @@ def test_a_session_does_not_delete_its_own_subscription_in_place_of_a_namesake(s
         server.call("POST", SUBSCRIPTIONS, {"name": "plain"}, token=token)
     assert "has no application" in server.run("subscription", "delete", "/plain", token=session, code=1).stderr
     assert len(server.call("GET", "/v1/cluster/subscriptions")["subscriptions"]) == 2
-
-
-def test_the_guide_posts_what_a_restore_has_lost_and_nothing_outdated(start_cluster, scratch):
-    """Each run's revisions fall before the backup, between backup and restore, or after it, in every way."""
-    server = start_cluster(serve=True, token_flags=("--application", "planox2"))
-    revisions = ({}, {"notes": ["half"]}, {"notes": ["most"]}, STOP, STOP | {"notes": ["corrected"]})
-    runs = [phases for count in range(1, 6) for phases in itertools.combinations_with_replacement("abc", count)]
-
-    def post(phase):
-        for phases in runs:
-            for own, members in zip(phases, revisions, strict=False):
-                if own == phase:
-                    record(server, "".join(phases), **members)
-        assert_becomes(consumer.table, summary(current()), "the program")
-
-    def current():
-        return server.run("search", "--limit", "0", "--json", token=server.token).rows
-
-    consumer = Consumer(server, scratch / "reposting")
-    try:
-        server.call("POST", SUBSCRIPTIONS, COPY, token=server.token)
-        post("a")
-        server.run("backup", scratch / "before-loss")
-        record(server, "late-start", **STOP)
-        post("b")
-        restore(server, scratch / "before-loss")
-        record(server, "late-start")
-        post("c")
-        lost = consumer.select(guide("FROM set_aside AS old", "replay").split('"')[1])
-    finally:
-        consumer.kill()
-    server.run("append", "--no-alerts", "-", input="".join(f"{text}\n" for (text,) in lost))
-    wanted = {"".join(phases): revisions[len(phases) - 1].get("notes") for phases in runs}
-    wanted["late-start"] = STOP["notes"]
-    assert {row["unique_id"]: row.get("notes") or None for row in current()} == wanted
-    assert "no longer right" in server.run("replay", "--subscription", "copy", token=server.token).stderr

@@ -20,8 +20,6 @@ FOLDER = Path(tempfile.gettempdir(), "daybook-swift-" + hashlib.sha256(str(ROOT)
 REPOSITORY = FOLDER / "daybook"
 PACKAGE = FOLDER / "user"
 BUILD_SECONDS = 1200
-# The Swift blocks of each of these pages form a program.
-PAGES = {"readme": "README.md", "clients": "docs/guides/clients.md"}
 
 MANIFEST = """// swift-tools-version: 6.3
 import PackageDescription
@@ -44,7 +42,7 @@ def sources() -> dict[str, str]:
     folders = ("Tests/cluster/libraries/swift", "docs/examples")
     files = [file for folder in folders for file in sorted(Path(ROOT, folder).glob("*.swift"))]
     texts = {file.stem: file.read_text() for file in files}
-    return texts | {name: program_of(page, "swift") for name, page in PAGES.items()}
+    return texts | {"clients": program_of("docs/guides/clients.md", "swift")}
 
 
 @functools.cache
