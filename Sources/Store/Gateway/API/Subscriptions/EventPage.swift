@@ -9,8 +9,9 @@ package struct EventPage: Sendable {
     /// The most rows of a page without `limit`, and with it.
     static let defaultSize: Int = 1_000
     static let largestSize: Int = 10_000
-    /// The most bytes of rows. The row that would exceed it begins the next page.
-    static let byteLimit: Int = 16 * 1_024 * 1_024
+    /// The most bytes of rows. The row that would exceed it begins the next page. A reader needs
+    /// about seven times as much memory for a page, and should stay under 100 MB.
+    static let byteLimit: Int = 8 * 1_024 * 1_024
     /// Seconds: a lease is good for that long when a page is asked for.
     static let longestWait: UInt64 = 30
 
