@@ -17,8 +17,10 @@ EVENTS = 1_800 if Run.is_sample else 6_800
 QUIET_POLLS = 20
 
 
-def peak_bytes(pid):
-    return int(re.search(r"VmHWM:\s*(\d+)", read_text(f"/proc/{pid}/status"))[1]) * 1024
+def assert_small(driver):
+    peak = int(re.search(r"VmHWM:\s*(\d+)", read_text(f"/proc/{driver.program.pid}/status"))[1]) * 1024
+    print(f"{peak} bytes at the peak")
+    assert peak < LIMIT_BYTES
 
 
 def until_quiet(driver, exchange):
@@ -54,10 +56,9 @@ class TestStalledReader:
         first = driver.item()
         until_quiet(driver, proxy.exchanges[-1])
         assert proxy.exchanges[-1].encoding in ("gzip", "zstd")
-        assert peak_bytes(driver.program.pid) < LIMIT_BYTES
+        assert_small(driver)
         assert [first, *driver.rest()] == [f"run-{number}" for number in range(EVENTS)]
-        print(f"{language}: {peak_bytes(driver.program.pid)} bytes at the peak")
-        assert peak_bytes(driver.program.pid) < LIMIT_BYTES
+        assert_small(driver)
 
     def test_a_subscription_with_the_largest_pages(self, proxy, start_driver, language):
         driver = start_driver(language)
@@ -68,5 +69,11 @@ class TestStalledReader:
             driver.reply("next")
         until_quiet(driver, proxy.exchanges[-1])
         assert names == [f"run-{number}" for number in range(len(names))]
-        print(f"{language}: {peak_bytes(driver.program.pid)} bytes at the peak")
-        assert peak_bytes(driver.program.pid) < LIMIT_BYTES
+        assert_small(driver)
+
+    def test_a_search(self, proxy, start_driver, language):
+        driver = start_driver(language)
+        driver.begin("search", brief=True)
+        driver.item()
+        until_quiet(driver, proxy.exchanges[-1])
+        assert_small(driver)
