@@ -67,6 +67,8 @@ package final class Route: Sendable {
         static let lenient: Options = .init(rawValue: 1 << 11)
         /// It needs no token, and shows more with one.
         static let optionalToken: Options = .init(rawValue: 1 << 12)
+        /// Each post can bring a request from every reader, so such requests give way to others.
+        static let givesWay: Options = .init(rawValue: 1 << 13)
     }
 
     package let surface: Surface
@@ -93,6 +95,7 @@ package final class Route: Sendable {
 
     package var needsToken: Bool { access != .open }
     package var recordsEvents: Bool { options.contains(.recordsEvents) }
+    package var givesWay: Bool { options.contains(.givesWay) }
 
     /// The kind of thing that its path names, if it has a parameter.
     var pathObject: PathObject? { query.first { $0.place == .path }?.object }

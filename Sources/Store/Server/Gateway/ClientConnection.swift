@@ -64,6 +64,8 @@ final class ClientConnection {
     var memo: RequestMemo = .init()
     /// Whether the route that it was admitted to records events.
     var recordsEvents: Bool = false
+    /// Whether its last request read or acknowledged a subscription, as its next one probably does.
+    var givesWay: Bool = false
     /// The bytes that its bulk request counts as, unless it holds more; nil for any other request.
     var bulkReservation: Int?
     /// Has shown a good token, so that it does not wait for those that have not.

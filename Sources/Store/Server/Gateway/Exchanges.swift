@@ -99,6 +99,7 @@ extension GatewayServer {
         connection.credentialID = core.credentialID
         connection.memo = core.memo
         connection.recordsEvents = route?.recordsEvents ?? false
+        connection.givesWay = route?.givesWay ?? false
         connection.http.handling = core.handling
         if core.credentialID != nil { connection.isIdentified = true }
         if !core.state.knowsDirectory, route.map(needsDirectory) ?? false {

@@ -86,6 +86,7 @@ package final class GatewayServer {
     /// The idle connections as `makeRoom` last found them, the longest idle one last.
     var idleConnections: [(token: UInt64, since: UInt64)] = []
     var nextSweep = Instant.zero
+    var subscribersThisTurn: Int = 0
     var standstill = Standstill()
     /// Told to stop, it ends when neither mail nor events are being handed over, and then at the latest.
     var stopsBy: Instant?
@@ -218,6 +219,7 @@ package final class GatewayServer {
                 try poller.wait(timeoutNanoseconds: 0, into: &ready)
             }
             let now = Self.now
+            subscribersThisTurn = 0
             for event in ready {
                 switch event.token {
                 case Self.unidentifiedToken: break
@@ -386,7 +388,7 @@ package final class GatewayServer {
     ) {
         guard let slot = slotOfToken[event.token], let connection = slots[slot] else { return }
         if event.isReadable, !connection.isWaiting {
-            if connection.http.bytes.count >= limit {
+            if connection.http.bytes.count >= limit || mustGiveWay(connection) {
                 waitForTurn(connection)
             } else {
                 guard read(connection, limit: limit, now: now) else { return }

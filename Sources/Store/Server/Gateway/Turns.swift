@@ -61,6 +61,16 @@ extension GatewayServer {
         return true
     }
 
+    /// Counts a subscription's reader that has sent a request. A few are served at once in each turn.
+    /// The others join the queue, so that a post waits for none of them, and their pages grow instead.
+    func mustGiveWay(_ connection: ClientConnection) -> Bool {
+        guard connection.givesWay else { return false }
+        subscribersThisTurn += 1
+        return subscribersThisTurn > Self.subscribersPerTurn
+    }
+
+    private static let subscribersPerTurn: Int = 2
+
     /// Adds the connection to the queue of long requests. Its socket is not read while it waits.
     func waitForTurn(_ connection: ClientConnection) {
         guard !connection.isWaiting, !connection.isClosed else { return }

@@ -60,7 +60,7 @@ enum SubscriptionRoutes {
                 "limit", .number(UInt64(EventPage.largestSize)),
                 "the most events to return; 1000 by default"),
             .query("wait", .number(EventPage.longestWait), "seconds to wait if there is no event"),
-        ], response: .json(EventPage.schema),
+        ], options: .givesWay, response: .json(EventPage.schema),
         handler: withSubscription(confirmsAbsence: true) {
             row, request, _, state, uses throws(Refusal) in
             try SubscriptionReading.read(row, request, state, &uses)
@@ -74,7 +74,7 @@ enum SubscriptionRoutes {
             .required(.sequence, .integer), .required(.lease, .slug),
             .optional(.generation, .integer),
         ],
-        options: .unrecorded, response: .json(SubscriptionJSON.schema),
+        options: [.unrecorded, .givesWay], response: .json(SubscriptionJSON.schema),
         handler: withSubscription(SubscriptionReading.acknowledge))
 
     /// Sorted by application and name. Sinks have their own list.
