@@ -99,6 +99,19 @@ import Testing
         #expect(told(gateway.admit(other).admission)?.status == 409)
     }
 
+    @Test func `a use that the leader never records is repeated only until the deadline`() {
+        var gateway = Self.gateway()
+        _ = gateway.admit(TestRequest.get("/v1/subscriptions/siem/events", bearer: Self.token))
+        var counts: [Int] = []
+        for seconds: UInt64 in [0, 2, 4, 6, 8] {
+            let now = gateway.now.advanced(byNanoseconds: seconds * 1_000_000_000)
+            let uses = gateway.core.features.subscriptionUses.take(
+                at: Moment(now: now, wall: gateway.wall), gateway.core.state)
+            counts.append(uses.count)
+        }
+        #expect(counts == [1, 1, 1, 0, 0])
+    }
+
     @Test func `what is acknowledged is recorded before it is answered, by the reader alone`()
         throws
     {
@@ -259,11 +272,12 @@ import Testing
         #expect(page([], size: 2, through: 0) == "{\"events\":[\n],\(lease)true}\n")
     }
 
-    @Test func `a page ends after a restart row, and before its limit of bytes`() {
-        func ending(_ rows: [UInt8]) -> String {
+    @Test func `a restart row has its own page, and a page ends before its limit of bytes`() {
+        func ending(_ rows: [UInt8], canRestart: Bool = true) -> String {
             var page = EventPage(
                 reader: Identifier(high: 0, low: 0), generation: .permanent, size: 9, waiting: 0,
                 now: .zero)
+            page.canRestart = canRestart
             var text: [UInt8] = []
             page.append(rows.span, to: &text)
             #expect(page.isOver(isAtEnd: false, now: .zero))
@@ -277,6 +291,8 @@ import Testing
             to: &rows)
         rows += "{\"a\":1,\"sequence\":8}\n".utf8
         #expect(ending(rows).contains("\"sequence\":4,") && ending(rows).hasSuffix("false}\n"))
+        #expect(ending(rows, canRestart: false).contains("\"sequence\":3,"))
+        #expect(ending(Array("{\"a\":1,\"sequence\":1}\n".utf8) + rows).contains("\"sequence\":3,"))
         let half = [UInt8](repeating: 0x20, count: EventPage.byteLimit / 2)
         rows = [3, 6].flatMap { half + Array(",\"sequence\":\($0)}\n".utf8) }
         #expect(ending(rows).contains("\"sequence\":5,"))

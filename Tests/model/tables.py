@@ -128,6 +128,7 @@ class SubscriptionTable(Table):
         for row in page["events"]:
             if "restart" in row:
                 expect(row["sequence"], page["sequence"], "a restart row does not end its page", "copied")
+                expect(len(page["events"]), 1, "a restart row shares its page", "copied")
                 self.clear()
                 # The second is what a reader sends whose response was lost.
                 self.acknowledge(page, 200, 409)

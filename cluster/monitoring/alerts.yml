@@ -426,17 +426,16 @@ groups:
             They wait in the log. A compaction that removes them does not wait for the sink.
           runbook_url: docs/guides/runbooks.md#a-sink-gets-no-events
 
-      # It waits for the finding, which gives a new or reset subscription a day to catch up.
+      # Not the age of the oldest unread revision: a new or reset subscription has a day to catch up.
       - alert: DaybookSubscriptionOverdue  # subscription-overdue
-        expr: |
-          max without (instance) (daybook_subscription_oldest_unread_age_seconds) > 86400
-            and ignoring (application, subscription, finding)
-              max without (instance) (daybook_findings{finding="subscription-overdue"}) > 0
+        expr: max without (instance) (daybook_findings{finding="subscription-overdue"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Subscription {{ $labels.subscription }} is more than a day behind.
-          description: Its reader has stopped, is too slow, or does not acknowledge its pages.
+          summary: A subscription is more than a day behind.
+          description: >-
+            Its reader has stopped, is too slow, or does not acknowledge its pages.
+            `daybook doctor` names it.
           runbook_url: docs/guides/runbooks.md#a-subscription-is-not-read
 
       - alert: DaybookNotificationsUnread  # notifications-unread

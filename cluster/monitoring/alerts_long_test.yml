@@ -167,7 +167,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="DaybookFinding", finding="log-key-missing"}', value: 1}
 
-  - name: a subscription is a day behind, at first only because it is new; another one keeps up
+  - name: a subscription is a day behind, at first only because it is new; another one is catching up
     interval: 5m
     input_series:
       - {series: 'up{job="daybook", instance="a"}', values: '1x20'}
@@ -176,11 +176,11 @@ tests:
       - series: 'daybook_subscription_oldest_unread_age_seconds{instance="b", application="billing", subscription="copy"}'
         values: '90000+300x20'
       - series: 'daybook_subscription_oldest_unread_age_seconds{instance="a", application="billing", subscription="mail"}'
-        values: '5x20'
+        values: '900000-300x20'
       - {series: 'daybook_findings{instance="a", finding="subscription-overdue"}', values: '0x5 1x14'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 35m}
       - expr: count by (alertname, subscription) (ALERTS{alertstate="firing"})
         eval_time: 95m
         exp_samples:
-          - {labels: '{alertname="DaybookSubscriptionOverdue", subscription="copy"}', value: 1}
+          - {labels: '{alertname="DaybookSubscriptionOverdue"}', value: 1}

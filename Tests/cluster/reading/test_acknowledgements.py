@@ -1,11 +1,13 @@
 """Acknowledgements of subscriptions: without the lease, at another gateway, and of a restart row."""
 
+from collections.abc import Callable
 from typing import Any
 
 import pytest
 from support.cluster import FULL_TOKEN, GATEWAY, Cluster
-from support.harness import until
+from support.harness import BINARY, until
 from support.lines import LinedCluster
+from support.releases import PREVIOUS, program
 from support.restoring import restore
 from support.wire import Answer, event
 
@@ -113,13 +115,16 @@ class TestRestore:
             assert refusal(plain.acknowledge(old_page)) == (409, "subscription-reset")
             assert ids(plain.page()) == ["read", "unread", "new-0", "new-1"]
 
-    def test_the_restart_row_ends_its_page_and_cannot_be_skipped(self, server: Cluster) -> None:
+    def test_the_restart_row_has_its_own_page_and_cannot_be_skipped(self, server: Cluster) -> None:
         copy = Reader(server, "copy")
         page = copy.page()
-        assert (ids(page), page["caught_up"]) == (["unread", "restart"], False)
+        assert (ids(page), page["caught_up"]) == (["unread"], False)
+        assert copy.acknowledge(page).status == 200
+        page = copy.page()
+        assert (ids(page), page["caught_up"]) == (["restart"], False)
         assert page["sequence"] == page["events"][-1]["sequence"]
         assert refusal(copy.acknowledge(page, sequence=page["sequence"] + 1)) == (409, "subscription-reset")
-        assert copy.page()["events"] == page["events"][-1:]
+        assert copy.page()["events"] == page["events"]
 
     def test_its_acknowledgement_begins_the_copy_again_once(self, server: Cluster) -> None:
         copy = Reader(server, "copy")
@@ -136,6 +141,28 @@ class TestRestore:
             "copy",
             "leader",
         )
+
+
+def test_the_restart_row_comes_again_until_the_upgrade_is_finished(start_cluster: Callable[..., Cluster]) -> None:
+    old = start_cluster(serve=True, token_flags=FULL_TOKEN, binary=program(PREVIOUS))
+    post(old, "kept")
+    copy = Reader(old, "copy")
+    copy.create(removals=True)
+    Reader(old, "piped").create(removals=True)
+    old.run("backup", old.directory / "backup")
+    restore(old, old.directory / "backup")
+    old.binary = BINARY
+    old.restart()
+    assert copy.acknowledge(copy.page(1)).status == 200
+    for _ in range(2):
+        page = copy.page()
+        assert ids(page) == ["restart"]
+        assert copy.acknowledge(page).json["next_sequence"] == page["events"][0]["sequence"]
+    stopped = old.run("replay", "--subscription", "piped", token=old.token, code=1)
+    assert "upgrade finish" in stopped.stderr and ids({"events": stopped.rows}) == ["kept", "restart"]
+    old.run("upgrade", "finish")
+    until(lambda: copy.acknowledge(copy.page()).json["next_sequence"] == 0, 60, "the copy begins again")
+    assert ids(copy.page()) == ["kept"]
 
 
 @pytest.mark.cluster(kind=LinedCluster, flags=(), election_ms=2000, gateways="ab")

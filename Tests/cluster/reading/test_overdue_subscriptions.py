@@ -75,9 +75,19 @@ class TestOverdue:
         names = [f"many-{number:02}" for number in range(12)]
         for name in ("reading", "new"):
             run(cluster, "subscription", "delete", name)
-        for name in names:
+        for name in reversed(names):
             cluster.call("POST", "/v1/subscriptions", {"name": name}, token=cluster.token)
-        post(cluster, "third")
+            post(cluster, f"for-{name}")
         cluster.advance(1.1)
-        await_overdue(cluster, *names[:10])
+        await_overdue(cluster, *names[2:])
         assert "2 more" in found(cluster.status()["findings"])[0]["meaning"]
+
+    def test_one_whose_conditions_cannot_be_parsed_is_overdue(self, cluster):
+        for number in range(12):
+            cluster.call("DELETE", f"/v1/subscriptions/many-{number:02}", token=cluster.token)
+        cluster.run("application", "update", "planox2", "--date-order", "ymd")
+        dated = {"name": "dated", "filters": ["since:99-11-02"], "from": 0}
+        cluster.call("POST", "/v1/subscriptions", dated, token=cluster.token)
+        cluster.run("application", "update", "planox2", "--date-order", "mdy")
+        cluster.advance(1.1)
+        await_overdue(cluster, "dated")

@@ -19,8 +19,11 @@ struct SubscriptionReplay: ~Copyable {
     private static let waitSeconds: Int = 20
     private static let restartWarning: String =
         "a `restart` row says that your copy is no longer right, as after a restore. Set it aside, and build a new one "
-        + "from the rows that follow, which begin again at sequence 0. Before `daybook upgrade finish` they do not: "
-        + "delete the subscription, and create it again with `--from 0 --removals`"
+        + "from the rows that follow, which begin again at sequence 0"
+    private static let notRestarted: CommandFailure = .init(
+        .refused,
+        "the subscription cannot begin again at 0 before `daybook upgrade finish`. Finish the upgrade, "
+            + "or delete the subscription and create it again with `--from 0 --removals`")
     static let unknownName: CommandFailure = .init(
         .refused,
         "this token's application has no subscription of that name: use the token that created it")
@@ -78,7 +81,7 @@ struct SubscriptionReplay: ~Copyable {
             if !page.lines.isEmpty { try write(page.lines, isLast: isLast) }
             warnOfMissing(page.summary)
             if page.hasRestart { warnings.printOnce(Self.restartWarning) }
-            guard try acknowledge(page.summary) else { continue }
+            guard try acknowledge(page) else { continue }
             patience.progress()
             if isLast { return }
         }
@@ -93,16 +96,26 @@ struct SubscriptionReplay: ~Copyable {
     }
 
     /// Returns false if the subscription was reset or taken over, so that the page does not count.
-    private mutating func acknowledge(_ page: JSONAnswer) throws -> Bool {
-        let root = page.document.root
-        guard let sequence = UInt64(page.text("sequence", root)) else { return true }
-        let generation = UInt64(page.text("generation", root))
+    private mutating func acknowledge(_ page: SubscriptionPage) throws -> Bool {
+        let root = page.summary.document.root
+        guard let sequence = UInt64(page.summary.text("sequence", root)) else {
+            if page.hasRestart { throw Self.notRestarted }
+            return true
+        }
+        let generation = UInt64(page.summary.text("generation", root))
         let body = JSONObject(["sequence": sequence, "lease": "\(lease)", "generation": generation])
             .jsonText
+        if page.hasRestart { acknowledged = "" }
         while body != acknowledged {
             do {
                 let request = IdempotentRequest.post("\(path)/acknowledge", Array(body.utf8))
-                if try send(request, waitsForLease: false) != nil { acknowledged = body }
+                guard let response = try send(request, waitsForLease: false) else { continue }
+                acknowledged = body
+                guard page.hasRestart else { break }
+                let moved = try JSONAnswer(response)
+                if moved.text("next_sequence", moved.document.root) != "0" {
+                    throw Self.notRestarted
+                }
             } catch let failure as CommandFailure
                 where failure.slug == "subscription-reset" || failure.slug == "subscription-in-use"
             {

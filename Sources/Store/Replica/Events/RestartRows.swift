@@ -7,7 +7,8 @@ import SegmentLog
 // 1. The position stops in front of the row.
 // 2. If the row itself was acknowledged, a reset to 0 follows, which begins a new copy.
 // 3. If a later sequence was, a reset to the row follows, so that the reader is told to read it.
-// Both resets need rules 9, and wait for an open command. Until then the gateway repeats its request.
+// Both resets need rules 9, and wait for an open command. The gateway repeats its request until
+// the deadline.
 
 extension ReplicatedLog {
     /// Proposes the changes of leases and the resets that follow from them. Returns the index of the

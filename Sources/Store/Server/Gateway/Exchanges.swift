@@ -194,8 +194,6 @@ extension GatewayServer {
     private var unrecordedUseAdvice: String? {
         guard core.state.knowsDirectory, leaderStatus?.serves == true else { return nil }
         return "The leader has not recorded the request in time. Send it again."
-            + (core.state.logRules.acceptsAnyAcknowledgement
-                ? "" : " A `restart` row can be acknowledged only after `daybook upgrade finish`.")
     }
 
     /// The explanation while a leader of the previous release keeps rules that are too old.

@@ -33,6 +33,9 @@ package struct EventPage: Sendable {
     let reader: Identifier
     private let generation: RowGeneration
     let size: Int
+    /// Whether acknowledging a restart row moves the subscription to 0. If not, the page's `sequence`
+    /// stops before that row, because a leader of 0.7.0 would let the position pass it.
+    var canRestart: Bool = true
     /// Nanoseconds for which events are looked for among many others.
     private static let searchNanoseconds: UInt64 = 2_000_000_000
     /// Where the log has no more, it waits so long for an event.
@@ -41,7 +44,7 @@ package struct EventPage: Sendable {
     private var hasBegun = false
     private var count = 0
     private var byteCount: Int = 0
-    /// The sequence of the first event that had no room, or the one after a restart row.
+    /// The sequence of the first row that the page's `sequence` leaves out.
     private var next: UInt64?
 
     init(
@@ -63,21 +66,23 @@ package struct EventPage: Sendable {
         next != nil || now >= searchesUntil || isAtEnd && (count > 0 || now >= waitsUntil)
     }
 
-    /// Appends rows, each ended by a line feed, until one has no room or is a restart row.
+    /// Appends rows, each ended by a line feed, until one has no room. A restart row gets a page of
+    /// its own: a reader that was slow with earlier rows could empty a copy that another has rebuilt.
     mutating func append(_ rows: Span<UInt8>, to output: inout [UInt8]) {
         begin(&output)
         var start = 0
         while start < rows.count, next == nil {
             let end = rows.lineFeed(from: start, end: rows.count)
             let row = rows.extracting(start..<end)
-            if count == size || count > 0 && byteCount + row.count > Self.byteLimit {
+            let isRestart = RemovalRow.kind(ofRow: row) == .restart
+            if count == size || count > 0 && (isRestart || byteCount + row.count > Self.byteLimit) {
                 next = RowSequence(row).value
             } else {
                 JSONWriter.appendRaw(count == 0 ? "\n" : ",\n", to: &output)
                 output.append(row)
                 count += 1
                 byteCount += row.count
-                if RemovalRow.kind(ofRow: row) == .restart { next = RowSequence(row).value + 1 }
+                if isRestart { next = RowSequence(row).value + (canRestart ? 1 : 0) }
             }
             start = end + 1
         }

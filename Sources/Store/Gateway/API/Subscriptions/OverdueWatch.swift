@@ -10,6 +10,7 @@ package import Records
 // 3. One that is overdue, or whose search failed, is searched again after `recheckMicroseconds`,
 //    and as soon as its reader has moved.
 // 4. One `UnreadSearch` runs at a time. Where it finds no answer, the earlier answer stands.
+// 5. A subscription whose conditions cannot be parsed is stuck, so any revision in its reach counts.
 
 /// Finds the subscriptions whose oldest unread revision is more than a day old.
 package struct OverdueWatch: Sendable {
@@ -62,6 +63,7 @@ package struct OverdueWatch: Sendable {
             return check.overdueSince != nil && check.position != row.position
         }
         search = searchedRows.isEmpty ? nil : UnreadSearch(searchedRows)
+        search?.ignoresUnreadableConditions = true
     }
 
     private mutating func note(_ unread: UnreadView, of row: SubscriptionRow, at now: Timestamp) {

@@ -88,14 +88,24 @@ package struct SubscriptionFilter {
         revisions(of: row, state.directory, zones: state.zones)
     }
 
-    /// The same without a gateway, for a node's compaction.
+    /// The revisions that the row's reader would get without conditions.
+    static func reachableRevisions(of row: SubscriptionRow, _ state: GatewayState) -> EventFilter {
+        revisions(in: EventFilter(), of: row, state.directory)
+    }
+
+    /// `revisions` without a gateway, for a node's compaction.
     package static func revisions(
         of row: SubscriptionRow, _ directory: Directory?, zones: TimeZones
     ) -> EventFilter? {
         let conventions = directory?.times(of: row.application) ?? TimeConventions()
-        guard var filter = try? filter(of: row, TimeReading(conventions, zones: zones)) else {
-            return nil
-        }
+        let selection = try? filter(of: row, TimeReading(conventions, zones: zones))
+        return selection.map { revisions(in: $0, of: row, directory) }
+    }
+
+    private static func revisions(
+        in selection: EventFilter, of row: SubscriptionRow, _ directory: Directory?
+    ) -> EventFilter {
+        var filter = selection
         filter.wantsRemovals = false
         filter.reach = EventReach(
             auditEvents: row.reach, administration: row.reach,

@@ -14,7 +14,8 @@ enum SubscriptionReading {
         _ row: SubscriptionRow, _ request: Request, _ state: GatewayState,
         _ uses: inout WaitingSubscriptionUses
     ) throws(Refusal) -> RequestPlan {
-        let page: EventPage = try requestedPage(of: row, request, state)
+        var page: EventPage = try requestedPage(of: row, request, state)
+        page.canRestart = state.logRules.acceptsAnyAcknowledgement
         let access = try EventAccess(
             request.credential, to: .subscription(row.reach), state)
         var filter: EventFilter
@@ -29,7 +30,7 @@ enum SubscriptionReading {
             return try record(use, request, &uses)
         }
         // A renewal that finds no room is repeated with the next page.
-        _ = uses.add(use)
+        _ = uses.add(use, now: request.time.now)
         filter.reach = access.reach
         let slice = SliceRequest(
             from: row.position, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,
@@ -127,7 +128,7 @@ enum SubscriptionReading {
     private static func record(
         _ use: LeaseChange, _ request: Request, _ uses: inout WaitingSubscriptionUses
     ) throws(Refusal) -> RequestPlan {
-        guard uses.add(use) else {
+        guard uses.add(use, now: request.time.now) else {
             throw Refusal(
                 .notReady, "Too many subscriptions are read at the moment. Send it again.")
         }

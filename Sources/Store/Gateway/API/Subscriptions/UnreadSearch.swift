@@ -60,6 +60,8 @@ struct UnreadSearch: GatewayReader {
     private var pending: [SubscriptionRow]
     /// nil for a search that no request waits for.
     private let respond: Continuation?
+    /// Whether a reader whose conditions cannot be parsed selects all in its reach, or is unknown.
+    var ignoresUnreadableConditions: Bool = false
     private var marks: [SubscriptionID: UnreadMark] = [:]
     private(set) var result: UnreadTimes = .init()
     private var logEnd: Sequence = .zero
@@ -81,7 +83,12 @@ struct UnreadSearch: GatewayReader {
         default: pending = []
         }
         while context.time.now < deadline, let row = pending.last, let mark = marks[row.id] {
-            guard let filter = SubscriptionFilter.revisions(of: row, state) else {
+            var filter = SubscriptionFilter.revisions(of: row, state)
+            if filter == nil, ignoresUnreadableConditions {
+                filter = SubscriptionFilter.reachableRevisions(of: row, state)
+            }
+            guard let filter else {
+                result.times.removeValue(forKey: row.id)
                 pending.removeLast()
                 continue
             }

@@ -12,6 +12,8 @@ package struct WaitingSubscriptionUses {
 
     private struct Waiting {
         var use: LeaseChange
+        /// When a request of its reader last added it.
+        var addedAt: Instant
         var reportedAt: Instant?
     }
 
@@ -24,29 +26,32 @@ package struct WaitingSubscriptionUses {
     package var isEmpty: Bool { uses.isEmpty && fresh.isEmpty }
 
     /// False when there is no room. Another reader's use replaces one only after that was sent.
-    mutating func add(_ use: LeaseChange) -> Bool {
+    mutating func add(_ use: LeaseChange, now: Instant) -> Bool {
         if let waiting = uses[use.key], waiting.use.generation == use.generation {
             let isOther: Bool = waiting.use.holder != use.holder
+            if !isOther { uses[use.key]?.addedAt = now }
             guard isOther ? waiting.reportedAt != nil : waiting.use.position < use.position else {
                 return true
             }
         } else if uses.count >= Self.limit {
             return false
         }
-        uses[use.key] = Waiting(use: use)
+        uses[use.key] = Waiting(use: use, addedAt: now)
         fresh.append(use.key)
         return true
     }
 
     /// The uses to send to the leader now: new uses, and each second those the directory does not
-    /// show.
+    /// show. A use ends with the deadline of its last request, or it would renew a dead reader's lease.
     package mutating func take(at moment: Moment, _ state: GatewayState) -> [LeaseRequest] {
         guard !fresh.isEmpty || !uses.isEmpty && moment.now >= nextCheck else { return [] }
         if moment.now >= nextCheck {
             nextCheck = moment.now.advanced(byNanoseconds: WaitingSessionUses.reportNanoseconds)
             uses = uses.filter { _, waiting in
-                waiting.reportedAt == nil
-                    || state.directory?.isNews(waiting.use, at: moment.wall) ?? true
+                guard waiting.reportedAt != nil else { return true }
+                let age = moment.now.nanoseconds(since: waiting.addedAt)
+                return age < state.settings.requestDeadlineNanoseconds
+                    && state.directory?.isNews(waiting.use, at: moment.wall) ?? true
             }
             fresh = uses.keys.filter { key in
                 uses[key]?.reportedAt.map {
