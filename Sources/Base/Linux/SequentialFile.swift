@@ -136,6 +136,13 @@ package struct OutputFile: ~Copyable {
         if status.st_mode & S_IFMT == S_IFREG {
             _ = try checkedByErrno(fsync(descriptor.number), name)
         }
+        try waitUntilRead(graceMilliseconds: graceMilliseconds)
+    }
+
+    /// Waits as `waitUntilTaken` does for a pipe, and returns at once for anything else.
+    package func waitUntilRead(graceMilliseconds: Int32 = 0) throws(SystemError) {
+        var status = stat()
+        _ = try checkedByErrno(unsafe fstat(descriptor.number, &status), name)
         guard status.st_mode & S_IFMT == S_IFIFO else { return }
         var unread: Int32 = 0
         // The kernel has no event for a pipe that becomes empty.

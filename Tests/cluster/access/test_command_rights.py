@@ -39,7 +39,7 @@ monitors/index | target show ops
 targets/test | target test ops | the test failed
 monitors/create audit_events_fmp/index | monitor create nightly --query script:Backup --notify json:ops
 monitors/create audit_events_fmp/index | monitor preview --query script:Backup
-monitors/update audit_events_fmp/index | monitor update nightly --cron '0 3 * * *'
+monitors/update audit_events_fmp/index | monitor update nightly --cron '0 3 * * *' --time-zone Europe/Berlin
 monitors/index | monitor list
 monitors/index | monitor show nightly
 monitors/mute | monitor mute nightly --until 1h
@@ -192,6 +192,19 @@ class TestLookUps:
     def test_a_name_needs_the_id(self, server):
         done = server.run("token", "delete", "spare", token=token_with(server, "tokens/revoke"), code=1)
         assert "give the id" in done.stderr
+
+    def test_a_name_is_not_said_to_be_unknown(self, server):
+        done = server.run("user", "show", "Ada Lovelace", token=token_with(server, "users/read"), code=1)
+        assert "users/index" in done.stderr
+
+    def test_a_schedule_needs_its_zone(self, server):
+        token = token_with(server, "monitors/update", "monitors/mute")
+        for words in (("update", "nightly"), ("mute", "nightly", "--for", "1h")):
+            assert "--time-zone" in server.run("monitor", *words, "--cron", "0 3 * * *", token=token, code=2).stderr
+
+    def test_a_partial_list_says_so(self, server):
+        done = server.run("subscription", "list", token=token_with(server, "events/subscribe"))
+        assert "only subscriptions without an application" in done.stderr
 
     def test_access_needs_its_application(self, server):
         server.run("user", "create", "ada@example.com")

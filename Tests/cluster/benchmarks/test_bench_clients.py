@@ -50,7 +50,7 @@ def test_the_python_library_is_measured_alone() -> None:
 
 @pytest.mark.long_only
 def test_both_libraries_are_measured_and_python_beside_nats() -> None:
-    pytest.importorskip("nats", reason="tools/setup --peers installs nats-py")
+    pytest.importorskip("nats", reason="tools/setup --checks installs nats-py")
     rows = figures("libraries", "--events", "1100")
     assert [row["ratio"] > 0 for row in rows if row["name"].startswith("Python")] == [True] * 4
     assert [row["figure"] > 0 for row in rows if row["name"].startswith("Swift")] == [True] * 5

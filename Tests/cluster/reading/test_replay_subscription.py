@@ -122,6 +122,19 @@ class TestInterruptions:
         assert replay(server, "dry", "--dry-run").rows == log
         assert position(server, "dry") == 0
 
+    def test_a_reader_that_stops_in_a_later_page_gets_that_page_again(self, server):
+        subscribe(server, "later")
+        post(server, "first-page")
+        with spawn(server, "later", "--follow", stdout=subprocess.PIPE) as command:
+            with command.process.stdout as pipe:
+                read_lines(pipe.fileno(), 1)
+                post(server, "used", "unused")
+                assert select.select([pipe], [], [], TIMEOUT)[0]
+                assert ids(whole_rows(os.read(pipe.fileno(), 1 << 20))) == ["used"]
+            post(server, "afterwards")
+            command.wait()
+        assert ids(replay(server, "later").rows)[-2:] == ["unused", "afterwards"]
+
     @pytest.mark.parametrize("is_closed_first", [True, False], ids=["closed", "left-unread"])
     def test_a_page_that_fits_into_a_pipe_stays_unless_it_is_read(self, server, is_closed_first):
         name = f"pipe-{is_closed_first:d}"
@@ -229,7 +242,9 @@ def test_a_dry_run_prints_what_the_reader_then_gets(server):
     for number, flags in enumerate(selections):
         shown = server.run("replay", "--subscription", f"s{number}", "--dry-run", token=wide)
         assert readers.subscription(server, f"s{number}").get("read_until") is None
-        assert shown.stdout == replay(server, f"s{number}").stdout != "", flags
+        own = replay(server, f"s{number}", "--dry-run")
+        assert ("reaches more" in shown.stderr, "reaches more" in own.stderr) == (True, False)
+        assert shown.stdout == own.stdout == replay(server, f"s{number}").stdout != "", flags
         assert replay(server, f"s{number}", "--dry-run").rows == []
     subscribe(server, "twice", "--filter", "not_host_name:fm1", "--filter", "not_host_name:fm2")
     assert "two filters" in replay(server, "twice", "--dry-run", code=1).stderr

@@ -26,7 +26,7 @@ enum ChosenDateOrders {
                 application = try JSONAnswer(try client.answer(to: read))
             } catch {
                 // An application that was deleted is refused.
-                guard error.code == .refused else { throw error }
+                guard error.code == .refused, !error.isDenied else { throw error }
                 continue
             }
             let order = application.member("data", application.document.root).flatMap {

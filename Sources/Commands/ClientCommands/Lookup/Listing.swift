@@ -73,8 +73,13 @@ struct Listing: Sendable {
             guard mayRead, let reading else { throw failure }
             var body: JSONObject = [:]
             body.add(reading.key, word)
-            let response = try DirectoryCall.call(reading.resource, "read", body, arguments)
-            return [Row(response: response, object: try DirectoryCall.data(response))]
+            do {
+                let response = try DirectoryCall.call(reading.resource, "read", body, arguments)
+                return [Row(response: response, object: try DirectoryCall.data(response))]
+            } catch let refusal as CommandFailure where refusal.code == .refused {
+                // A read knows no names, so the row may still exist.
+                throw failure
+            }
         }
         return rows
     }

@@ -62,7 +62,7 @@ extension Listing {
     static let subscriptions: Listing = .init(
         noun: "subscription", operand: ("NAME", "warehouse"),
         pages: { arguments, visit in
-            let list = try SubscriptionCommand.visibleList(HTTPClient(arguments))
+            let list = try SubscriptionCommand.visibleList(HTTPClient(arguments)).list
             try visit(list, list.elements("subscriptions", list.document.root))
         },
         id: { "\($0["application"])/\($0["name"])" }, names: { [$0.name("name")] })

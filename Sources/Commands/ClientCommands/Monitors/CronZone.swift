@@ -13,8 +13,9 @@ extension Arguments {
                 let monitor = try JSONAnswer(try HTTPClient(self).answer(to: request))
                 if monitor.member("cron", monitor.document.root) != nil { return self }
             } catch let failure as CommandFailure where failure.isDenied {
-                // The monitor may have a zone, which the gateway keeps.
-                return self
+                throw UsageError(
+                    "--time-zone is missing, and this token may not look up the monitor's zone: \(failure)"
+                )
             }
         }
         let zone = try zoneName()

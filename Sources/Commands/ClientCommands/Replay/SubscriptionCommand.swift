@@ -118,10 +118,15 @@ package enum SubscriptionCommand {
         return path + "?application=\(PercentEncoding.encode(application))"
     }
 
+    private static func ownApplication(_ client: HTTPClient) throws -> String? {
+        let caller = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/self")))
+        let slug = caller.optionalText("application", caller.document.root)
+        return slug == "" ? nil : slug
+    }
+
     /// A request that names no application means the subscription of the token's own.
     private static func requireNoApplication(_ client: HTTPClient) throws {
-        let caller = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/self")))
-        guard (caller.optionalText("application", caller.document.root) ?? "").isEmpty else {
+        guard try ownApplication(client) == nil else {
             throw CommandFailure(
                 .refused,
                 "this subscription has no application: use a token that has none, "
@@ -130,17 +135,25 @@ package enum SubscriptionCommand {
     }
 
     /// All subscriptions, or those of the token's application if it may not see others.
-    static func visibleList(_ client: HTTPClient) throws -> JSONAnswer {
+    static func visibleList(_ client: HTTPClient) throws -> (list: JSONAnswer, isWhole: Bool) {
         do {
-            return try JSONAnswer(
-                client.answer(to: HTTPRequest(target: "/v1/cluster/subscriptions")))
+            let all = try client.answer(to: HTTPRequest(target: "/v1/cluster/subscriptions"))
+            return (try JSONAnswer(all), true)
         } catch  where error.isDenied {
-            return try JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/subscriptions")))
+            let own = try client.answer(to: HTTPRequest(target: "/v1/subscriptions"))
+            return (try JSONAnswer(own), false)
         }
     }
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
-        let response = try visibleList(HTTPClient(arguments))
+        let client = try HTTPClient(arguments)
+        let (response, isWhole) = try visibleList(client)
+        if !isWhole {
+            let owner = try ownApplication(client).map { "of \($0)" } ?? "without an application"
+            Warnings.print(
+                "note: only subscriptions \(owner) are listed: the others need cluster/subscriptions"
+            )
+        }
         var table = Table([
             ("APPLICATION", .left), ("NAME", .left), ("REACH", .left), ("MADE BY", .left),
             ("NEXT", .right), ("BEHIND", .right), ("OLDEST UNREAD", .left),

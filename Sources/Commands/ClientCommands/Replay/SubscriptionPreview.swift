@@ -13,8 +13,12 @@ extension ReplayQuery {
         }
         from = UInt64(list.text("next_sequence", row))
         text = list.optionalText("q", row) ?? ""
-        // The token may reach more events than the subscription does.
-        if list.text("reach", row) == "own" {
+        if list.text("reach", row) == "own", try Self.reachesAll(client) {
+            // A reach goes by owner. The term does so only from log rules 6 on, and selects no removals.
+            Warnings.print(
+                "note: this token reaches more than the subscription, so removal rows, and revisions across "
+                    + "applications from before log rules 6, may differ. A token with the reach own avoids that"
+            )
             text =
                 (text.isEmpty ? "" : "(\(text)) ") + "application:\(list.text("application", row))"
         }
@@ -32,5 +36,13 @@ extension ReplayQuery {
         }
         wantsRemovals = list.isTrue("removals", row)
         (isFollowing, isPreview) = (follows, true)
+    }
+
+    private static func reachesAll(_ client: HTTPClient) throws -> Bool {
+        let request = HTTPRequest(target: "/v1/permissions?route=events/replay")
+        let answer = try JSONAnswer(client.answer(to: request))
+        return answer.elements("operations", answer.document.root).contains {
+            answer.text("reach", $0) == "all"
+        }
     }
 }

@@ -87,10 +87,14 @@ struct SubscriptionReplay: ~Copyable {
         }
     }
 
-    /// A reader such as `head` gets a moment to close the pipe: after the first page, and after the
-    /// last, where that delays no row.
+    /// A reader such as `head` reads more than it uses, but comes back for the last row only if it
+    /// has used the others. One that reads ahead also gets a moment to close the pipe: after the
+    /// first page, and after the last, where that delays no row.
     private mutating func write(_ lines: [UInt8], isLast: Bool) throws(SystemError) {
-        try output.write(lines, 0..<lines.count)
+        let lastRow = lines.dropLast().lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
+        try output.write(lines, 0..<lastRow)
+        try output.waitUntilRead()
+        try output.write(lines, lastRow..<lines.count)
         try output.waitUntilTaken(graceMilliseconds: isLast ? 100 : hasWritten ? 0 : 20)
         hasWritten = true
     }
