@@ -39,7 +39,8 @@ let groups: [String: [String]] = [
         "FileMakerLogs", "ImportSuggestions", "Monitoring", "Queries", "Transparency", "TreeFiles",
     ],
     "Sources/Operations": [
-        "Diagnosis", "Enrolment", "Restoration", "SegmentInspection", "StoreCommands", "Tar",
+        "BucketWire", "Diagnosis", "Enrolment", "Restoration", "SegmentInspection", "StoreCommands",
+        "Tar",
     ],
     "Sources/Commands": [
         "ClientCommands", "CommandLine", "daybook",
@@ -145,6 +146,7 @@ let package = Package(
         module("Queries", imports: ["Bytes", "Records", "Times"]),
         module("FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records", "Times"]),
         module("Tar"),
+        module("BucketWire", imports: ["Bytes", "Crypto", "HTTPWire", "Records", "Times"]),
         module("Transparency", imports: ["Bytes", "Crypto"]),
 
         // Deciders.
@@ -253,6 +255,7 @@ let package = Package(
         module(
             "StoreCommands",
             imports: [
+                "BucketWire",
                 "Bytes", "CommandLine", "Crypto", "Diagnosis", "ExportFormat", "ExportVerification",
                 "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica", "Restoration",
                 "RevisionTables", "SegmentInspection", "SegmentLog", "Tar", "Times", "Transparency",

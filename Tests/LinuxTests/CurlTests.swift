@@ -16,6 +16,7 @@ struct CurlTests {
             .suppressConnectHeaders: "SUPPRESS_CONNECT_HEADERS", .mailRcpt: "MAIL_RCPT",
             .xoauth2Bearer: "XOAUTH2_BEARER", .loginOptions: "LOGIN_OPTIONS",
             .connectTo: "CONNECT_TO", .requestTarget: "REQUEST_TARGET",
+            .lowSpeedLimit: "LOW_SPEED_LIMIT", .lowSpeedTime: "LOW_SPEED_TIME",
         ]
         for option in CurlOption.allCases {
             let name: String = names[option] ?? "\(option)".uppercased()

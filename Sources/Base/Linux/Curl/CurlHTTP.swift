@@ -1,4 +1,4 @@
-/// An HTTP POST.
+/// An HTTP request, by default a POST.
 package struct CurlPost: Sendable {
     /// Path and query, sent byte for byte.
     package var target: String
@@ -7,8 +7,10 @@ package struct CurlPost: Sendable {
     package var body: [UInt8]
     /// Bytes of the response's body that are kept. The rest is not read.
     package var responseLimit: Int
-    /// It is sent as a GET, with an empty `body`.
-    package var isGet: Bool = false
+    /// Only a POST or a PUT may have a `body`.
+    package var method: String = "POST"
+    /// The transfer fails when it moves less than 1 KB a second for so long; 0 for no such limit.
+    package var stallSeconds: Int = 0
 
     package init(target: String, headers: [String], body: [UInt8], responseLimit: Int) {
         self.target = target
@@ -77,11 +79,15 @@ extension CurlSession {
         try set(.requestTarget, request.target.isEmpty ? "/" : request.target)
         // CURL_HTTP_VERSION_1_1.
         try set(.httpVersion, 2)
+        try set(.customRequest, request.method)
+        try set(.lowSpeedLimit, request.stallSeconds > 0 ? 1_000 : 0)
+        try set(.lowSpeedTime, request.stallSeconds)
         try setHeaders(request.headers, host: route.authority(route.host))
         let transfer = CurlTransfer(timeouts)
         transfer.postedBytes = request.body.count
         transfer.bodyLimit = request.responseLimit
-        let code: Int32 = perform(transfer, body: request.isGet ? nil : request.body) { _ in
+        let hasBody: Bool = ["POST", "PUT"].contains(request.method)
+        let code: Int32 = perform(transfer, body: hasBody ? request.body : nil) { _ in
             shouldSend()
         }
         let isWhole: Bool = number(.uploadedBytes) >= request.body.count

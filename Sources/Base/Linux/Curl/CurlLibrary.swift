@@ -39,6 +39,8 @@ package enum CurlLibrary {
 
 /// The options that Swift code sets, named as in libcurl. All exist in 7.76.
 enum CurlOption: Int32, CaseIterable {
+    case lowSpeedLimit = 19
+    case lowSpeedTime = 20
     case sslVersion = 32
     case upload = 46
     case followLocation = 52
@@ -61,6 +63,7 @@ enum CurlOption: Int32, CaseIterable {
     case httpHeader = 10_023
     case sslCert = 10_025
     case keyPasswd = 10_026
+    case customRequest = 10_036
     case caInfo = 10_065
     case sslKey = 10_087
     case caPath = 10_097

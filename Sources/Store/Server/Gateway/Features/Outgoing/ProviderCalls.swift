@@ -121,7 +121,7 @@ private struct HTTPSProviderClient: ProviderClient {
         var request = CurlPost(
             target: address.target, headers: headers + ["User-Agent: daybook/\(version)"],
             body: form ?? [], responseLimit: ProviderJSON.byteLimit)
-        request.isGet = form == nil
+        request.method = form == nil ? "GET" : "POST"
         let response: OutboundClient.Response
         do throws(CurlError) {
             response = try client.post(request, to: address, timeouts: Self.timeouts)
