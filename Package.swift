@@ -81,6 +81,7 @@ func program(_ name: String, path: String? = nil, imports: [String]) -> Target {
 let fuzzProgram: Target = program(
     "fuzz", path: "tools/fuzzer",
     imports: [
+        "BucketWire",
         "Bytes", "Columns", "Compression", "Consensus", "Crypto", "Delivery", "Diagnosis",
         "Enrolment", "EventFiles", "ExportFormat", "ExportVerification", "FileMakerLogs", "Gateway",
         "HTTPWire",
@@ -308,6 +309,7 @@ let package = Package(
             resources: [.copy("Golden")]),
         tests(of: "FileMakerLogs", imports: ["Bytes", "JSON", "Records", "Times"]),
         tests(of: "Tar"),
+        tests(of: "BucketWire", imports: ["Bytes", "Crypto", "Records"]),
         tests(
             of: "Monitoring",
             imports: ["Bytes", "Crypto", "Delivery", "Ledger", "PeerWire", "Records", "Times"]),
