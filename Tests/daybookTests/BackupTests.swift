@@ -7,8 +7,10 @@ import Testing
 
 /// Which dated backups stay, and which gateways a command tries.
 struct BackupTests {
-    private func generation(_ day: Int) throws -> Generation {
-        let time = try #require(EventTimes.moment("2026-12-\(day)T02:30:00Z"))
+    private func generation(_ day: Int) throws -> Generation { try generation(day, hour: 2) }
+
+    private func generation(_ day: Int, hour: Int) throws -> Generation {
+        let time = try #require(EventTimes.moment("2026-12-\(day)T0\(hour):30:00Z"))
         let json =
             "{\"format\":1,\"cluster_id\":\"\(String(repeating: "0", count: 31))1\","
             + "\"created_at\":\"\(RFC3339.text(time))\",\"last_index\":\(day),\"next_sequence\":\(day)}"
@@ -26,6 +28,70 @@ struct BackupTests {
         let later = now.advanced(byMicroseconds: 400 * 86_400 * 1_000_000)
         #expect(try Keeping("30d").superfluous(all, now: later) == Array(all.dropLast()))
         #expect(try Keeping("1").superfluous([], now: now).isEmpty)
+    }
+
+    @Test func `repeated runs do not push out earlier days`() throws {
+        let nights = try (10...12).map(generation)
+        let runs = try (1...6).map { try generation(13, hour: $0) }
+        let now = try #require(EventTimes.moment("2026-12-13T12:00:00Z"))
+        #expect(try Keeping("3").superfluous(nights + runs, now: now) == [nights[0]] + runs[..<3])
+        #expect(try Keeping("1").superfluous(nights + runs, now: now) == nights + runs[..<5])
+    }
+
+    @Test func `a run without --keep never keeps less than the run before`() throws {
+        #expect(try Keeping(continuing: [], in: "b") == .newest(14))
+        let old = try generation(10)
+        #expect(throws: CommandFailure.self) { try Keeping(continuing: [old], in: "b") }
+        for (last, next) in [("365", "365"), ("1", "14"), ("90d", "90d")] {
+            var marker = old.marker
+            marker.keeping = try Keeping(last)
+            let made = Generation(
+                name: old.name, marker: try #require(BackupMarker(marker.encoded)))
+            #expect(try Keeping(continuing: [made], in: "b").text == next)
+        }
+    }
+
+    private func record(_ file: BucketBackup.File) throws -> BucketBackup {
+        let made = try generation(10)
+        return BucketBackup(name: made.name, marker: made.marker, files: [file])
+    }
+
+    @Test
+    func `a bucket's record keeps its format, and is refused with any byte changed or cut off`()
+        throws
+    {
+        let backup = try record(.init(name: "tree", byteCount: 3, digests: ["ab"]))
+        let lines = """
+            {"format":1,"name":"2026-12-10T023000Z","files":[{"name":"tree","bytes":3,"parts":["ab"]}]}
+            {"format":1,"cluster_id":"\(backup.marker.clusterID)","created_at":"2026-12-10T02:30:00.000000Z","last_index":10,"next_sequence":10}
+
+            """
+        let bytes = Array("\(lines)\(BucketBackup.digest(of: Array(lines.utf8)))\n".utf8)
+        #expect(backup.encoded == bytes)
+        #expect(try BucketBackup(bytes) == backup)
+        for index in bytes.indices {
+            var changed = bytes
+            changed[index] ^= 1
+            #expect(try BucketBackup(changed) == nil)
+            #expect(try BucketBackup(Array(bytes[..<index])) == nil)
+        }
+    }
+
+    @Test func `a record is refused if a file has a foreign name, or a size that its parts lack`()
+        throws
+    {
+        let part = BucketBackup.File.partBytes
+        let cases: [(name: String, bytes: Int, parts: Int, isValid: Bool)] = [
+            ("tree", 0, 0, true), ("tree", part, 1, true), ("tree", part + 1, 2, true),
+            ("tree", 1, 0, false), ("tree", 0, 1, false), ("tree", part, 2, false),
+            ("tree", -1, 0, false), ("tree", .max, 1, false), ("../tree", 1, 1, false),
+            ("tree.0/../x", 1, 1, false), ("backup", 1, 1, false), ("identity", 1, 1, false),
+        ]
+        for (name, byteCount, count, isValid) in cases {
+            let digests = Array(repeating: "ab", count: count)
+            let backup = try record(.init(name: name, byteCount: byteCount, digests: digests))
+            #expect(try BucketBackup(backup.encoded) == (isValid ? backup : nil), "\(name)")
+        }
     }
 
     @Test(arguments: ["0", "", "d", "-3", "1.5", "10001", "7w"])

@@ -177,7 +177,8 @@ package struct BackupFindings {
         let retire = "retire-backup \(ShellWord.quoted(place.name))"
         let successor = backups.destinations.prefix { $0.name != place.name }.first {
             place.isService && $0.isService
-                && ($0.host == place.host || examination.view.isOneProcess)
+                && ($0.host == place.host || $0.name.hasPrefix("s3://")
+                    || examination.view.isOneProcess)
         }
         if let successor {
             return Finding(
@@ -186,6 +187,8 @@ package struct BackupFindings {
                     + " If you no longer back up to \(place.name), this command retires it.",
                 command: examination.daybook(retire))
         }
+        // Any host may write to a bucket.
+        let host = place.name.hasPrefix("s3://") ? nil : place.host
         // The flags of another job are unknown.
         let service = kind == .backupLate ? Self.startTimer : "sudo systemctl start daybook-backup"
         // Retiring must not be the only command that is named for a job that has just run.
@@ -198,11 +201,11 @@ package struct BackupFindings {
             return Finding(
                 kind, subject: place.name, problem: problem,
                 meaning: meaning + other + " A host makes up for a missed backup when it starts.",
-                host: place.host, step: installation.restart(.gateway))
+                host: host, step: installation.restart(.gateway))
         }
         return Finding(
             kind, subject: place.name, problem: problem, meaning: meaning + other,
-            host: place.host, command: place.isService ? service : "")
+            host: host, command: place.isService ? service : "")
     }
 
     private static func text(_ time: Timestamp) -> String {

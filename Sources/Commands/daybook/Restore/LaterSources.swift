@@ -31,10 +31,11 @@ struct LaterSources {
         else { throw UsageError("to undo erasures, give only --without-erasures") }
         let given = try arguments.all("old-store").map { try StoreDirectory($0) }
         named = given.flatMap { [$0] + OldStores.list(in: $0.path) }
+        try backup.requireOthersReadable()
         let stores = (replaced + named).map { [$0.path] } + backup.otherSeries
         guard !stores.isEmpty else { return }
         guard let source = OldStores.read(backup.directory) else {
-            damaged = stores.map { $0[0] }
+            damaged = stores.map { backup.name(of: $0[0]) }
             return
         }
         var logs: [StoredLog<DirectoryDisk>] = []
@@ -55,7 +56,7 @@ struct LaterSources {
                 }
                 if let log, isRelated { logs.append(log) }
                 if log?.hasLoss == false { break }
-                damaged.append(path)
+                damaged.append(backup.name(of: path))
             }
         }
         end = logs.compactMap(\.endedAt).max()

@@ -16,7 +16,7 @@ enum RecoverCommand {
             details: """
                 Run it on a server's host, with an administrator's token. OLD is the server's directory,
                 which stands for all stores that are set aside there. It can also be one of those, a
-                backup, or a copy of a stopped node's directory. None of them is changed.
+                backup, a bucket, or a copy of a stopped node's directory. None of them is changed.
                 After an interruption, run it again.
 
                 The events raise no alerts, and get a new sequence, time of recording and writer.
@@ -40,7 +40,20 @@ enum RecoverCommand {
     ]
 
     private static func run(_ arguments: Arguments) throws -> ExitCode {
-        let sources = try RecoverySources(arguments)
+        var opened: [OpenedBackup] = []
+        defer { for backup in opened { backup.close() } }
+        let given = try arguments.positional.map { path in
+            guard Bucket.isURL(path) else { return try StoreDirectory(path) }
+            let backup = try OpenedBackup(path)
+            opened.append(backup)
+            return backup.directory
+        }
+        return try recover(RecoverySources(given, arguments), arguments)
+    }
+
+    private static func recover(_ sources: RecoverySources, _ arguments: Arguments) throws
+        -> ExitCode
+    {
         let client = arguments.isSet("dry-run") ? nil : try HTTPClient(arguments, records: true)
         let status = try client.map { try ClusterView(asking: $0) }
         if let status, status.clusterID != sources.server.identity.map({ "\($0.clusterID)" }) {

@@ -21,8 +21,8 @@ struct RecoverySources {
     private let isRequested: Bool
     private(set) var unreadableCount: Int = 0
 
-    init(_ arguments: Arguments) throws {
-        let given = try arguments.positional.map { try StoreDirectory($0) }
+    /// `given`: the stores that the operands name.
+    init(_ given: [StoreDirectory], _ arguments: Arguments) throws {
         let server = try Self.server(for: given, arguments)
         let old = given.filter { !Links.areSame($0.disk.path, server.disk.path) }
         if let store = old.first(where: { $0.isRehearsal || $0.isInUse }) {
@@ -32,17 +32,17 @@ struct RecoverySources {
             )
         }
         let takesAll = old.count < given.count
-        (self.server, named) = (server, Set(old.map(\.path)))
+        (self.server, named) = (server, Set(old.map(\.name)))
         isRequested = given.count == 1 && !takesAll
         let aside = Set([server.home, server.disk.path]).sorted().flatMap(OldStores.list).reversed()
         var read: [StoreDirectory] = []
         for store in (takesAll ? aside + old : old + aside)
         where !read.contains(where: { Links.areSame($0.disk.path, store.disk.path) }) {
             read.append(store)
-            let isRecovered = takesAll || named.contains(store.path)
+            let isRecovered = takesAll || named.contains(store.name)
             guard let log = OldStores.read(store) else {
-                let advice = "run `daybook doctor \(ShellWord.quoted(store.path))`"
-                guard !named.contains(store.path) else {
+                let advice = "run `daybook doctor \(ShellWord.quoted(store.name))`"
+                guard !named.contains(store.name) else {
                     throw CommandFailure(.local, "a file cannot be read: \(advice)")
                 }
                 Warnings.print(
@@ -52,7 +52,7 @@ struct RecoverySources {
                 continue
             }
             logs.append(log)
-            if isRecovered { paths.append(store.path) }
+            if isRecovered { paths.append(store.name) }
         }
     }
 

@@ -298,7 +298,7 @@ enum RestoreCommand {
             "parent_log": parent.logName, "parent_root": parent.root,
         ]
         object += parent.loss.json
-        let backups = Set(source.otherBackups.map(\.path))
+        let backups = Set(source.otherBackups.map(\.name))
         func summaries(areBackups: Bool) -> [JSONObject] {
             stores.summaries.filter { backups.contains($0.path) == areBackups }
                 .map { $0.json(command: stores.command) }

@@ -39,14 +39,14 @@ final class RestoreSource {
         let until: UInt64? = try arguments.number("until", in: 0...(.max >> 2))
         let parent = Self.existingDirectory(above: output)
         let room = RestoreRoom(output: output, in: parent, replacing: replacement?.root)
-        let backup = try room.open(path, unpackingIn: parent)
+        let dropsDamaged = arguments.isSet(DamagedSource.flag.name)
+        let backup = try room.open(path, unpackingIn: parent, dropsDamaged: dropsDamaged)
         var isOpen: Bool = false
         defer { if !isOpen { backup.close() } }
         let node: String? = Self.lostNode(backup.directory)
         let lock: FileLock? = if node == nil { nil } else { try Self.lock(backup.directory) }
         byteCount = try Self.totalBytes(backup.directory, until: node == nil ? until : nil, path)
         try backup.validate(until: until)
-        let dropsDamaged = arguments.isSet(DamagedSource.flag.name)
         do throws(RestorationFailure) {
             let disk = backup.directory.disk
             if let until { try RestorePoint.validate(Sequence(until), on: disk) }

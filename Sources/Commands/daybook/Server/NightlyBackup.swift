@@ -60,7 +60,7 @@ struct NightlyBackup: Sendable {
     }
 
     static func newest(in directory: String) -> BackupMarker? {
-        (try? StoreDirectory(directory)).flatMap { BackupMarker(in: $0.disk.path) }
+        try? BackupMarker.newest(at: directory)
     }
 
     /// The command prints its own result, and records it in the log.

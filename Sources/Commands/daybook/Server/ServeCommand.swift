@@ -43,6 +43,12 @@ struct ServeCommand {
         _ = try TargetKeyCommand.givenKey(arguments)
         replicaSettings = try ServerCommands.replicaSettings(arguments)
         _ = try SocketAddress.numeric(ServerCommands.listenAddress(arguments))
+        // A server with a store starts all the same, and its failed backup becomes a finding.
+        if let destination = arguments.value(NightlyBackup.flag.name),
+            case .new? = try? StoreLayout(directory)
+        {
+            try BackupLocation.refuseUnusable(destination, dataDirectory: directory)
+        }
         let backsUp = arguments.value(NightlyBackup.flag.name) != nil
         local = LocalServer(fallback: backsUp ? "\(directory)/address" : nil)
         backup = try NightlyBackup(arguments, addressFile: local.path)

@@ -1,31 +1,31 @@
 package import CommandLine
 import Diagnosis
-import JSON
 import Linux
 
-/// `daybook backup DIR`: the cluster's sealed segments, those that DIR has not yet.
+/// `daybook backup DESTINATION`: copies the cluster's sealed segments to a directory or a bucket.
 package enum BackupCommand {
     /// `serve` sets it for the backups that it starts.
     package static let nightlyVariable: String = "DAYBOOK_NIGHTLY"
 
     package static let commands: [Command] = [
         Command(
-            words: ["backup"], operands: "DIR", operandCount: 1,
-            summary:
-                "back up events, users and settings into a directory, while Daybook keeps running",
+            words: ["backup"], operands: "[list] DESTINATION", operandCount: 2,
+            isLastOptional: true,
+            summary: "back up events, users and settings, while Daybook keeps running",
             details: """
-                The backup has every event that was recorded before the command started. DIR is
-                created, or brought up to date by copying only what is new. Needs an administrator's
-                token. `daybook restore` brings a backup back. At a terminal, `daybook backup list`
-                prints the backups on record.
+                DESTINATION is a directory, or s3://BUCKET/PREFIX with the usual AWS_ variables. It gets
+                a dated backup with every event that was recorded before the command started, and
+                stores only what is new. Needs an administrator's token. `daybook restore` brings a
+                backup back. `daybook backup list` prints the last backup of each destination, or all
+                backups of the one that you name.
                 """,
             flags: Flag.connection + [
                 Flag.wait,
                 .value(
                     "keep", "N|Nd",
-                    "add a dated backup to DIR; keep the newest N, or the last N days"),
+                    "keep N daily backups and the newest N, or all of N days (default: 14)"),
                 .toggle(
-                    "verify", "check the whole backup for damage afterwards (implied by --keep)"),
+                    "verify", "also read back a bucket's older files, or check an undated backup"),
                 .value(
                     "pipe", "COMMAND", "check the backup, then pipe it to COMMAND as a tar archive"),
                 .value(
@@ -39,7 +39,8 @@ package enum BackupCommand {
                 "daybook backup /backup/daybook --token-file admin-token",
                 "daybook backup /backup/nightly --keep 14 \\\n"
                     + "    --metrics /var/lib/prometheus/node-exporter/daybook.prom",
-                "daybook backup /backup/daybook --to http://gateway:7400 --json",
+                "daybook backup s3://bucket/daybook --to http://gateway:7400 --json",
+                "daybook backup list s3://bucket/daybook",
             ], run: run, collectsProblems: true)
     ]
 
@@ -52,7 +53,7 @@ package enum BackupCommand {
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
-        if try listsInstead(of: path, arguments) { return .done }
+        if BackupList.words.contains(path) { return try BackupList.run(arguments) }
         let start = Clock.monotonicNanoseconds()
         let watchdog = try BackupWatchdog()
         let recorder = BackupRecorder(arguments, directory: path)
@@ -61,6 +62,9 @@ package enum BackupCommand {
         DirectorySync.allowUnsupported()
         do {
             if let problem = arguments.problems.first { throw UsageError(problem) }
+            guard arguments.positional.count == 1 else {
+                throw UsageError("backup takes one destination. To list backups: backup list DIR")
+            }
             let deadline = try arguments.seconds("deadline", allowsNumber: true)
             let result = try watchdog.run(within: deadline) {
                 try BackupLocation.validate(path, metrics: metrics)
@@ -75,11 +79,7 @@ package enum BackupCommand {
                 return result
             }
             try? watchdog.run(within: recordSeconds) {
-                recorder.record(
-                    .succeeded(
-                        nextSequence: result.marker.nextSequence,
-                        isVerified: result.repaired != nil,
-                        isUploaded: result.isUploaded, isOnServerDisk: result.isOnServerDisk))
+                recorder.record(.succeeded(result))
             }
             return .done
         } catch is RehearsalRefusal {
@@ -108,40 +108,21 @@ package enum BackupCommand {
         }
     }
 
-    /// `list` and `status` are questions when a person types them. For a script they are directories.
-    private static func listsInstead(of path: String, _ arguments: Arguments) throws -> Bool {
-        guard path == "list" || path == "status" else { return false }
-        guard StandardStream.output.isTerminal || StandardStream.error.isTerminal else {
-            Warnings.print(
-                "daybook: warning: backing up into the directory ./\(path). `daybook status` shows the backups on record"
-            )
-            return false
-        }
-        let view = try ClusterView(asking: try HTTPClient(arguments))
-        guard let backups = view.backups else {
-            throw CommandFailure(
-                .refused,
-                "no record of backups is available: it needs an administrator's token and a finished "
-                    + "upgrade. To back up into a directory of that name, write ./\(path)")
-        }
-        StandardStream.output.write(
-            arguments.isSet("json") ? backups.jsonLine : Array(BackupLines.text(view).utf8))
-        Warnings.print("note: to back up into a directory of that name, write ./\(path)")
-        return true
-    }
-
     private static func make(_ path: String, _ arguments: Arguments, _ recorder: BackupRecorder)
         throws -> BackupRun.Result
     {
         let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let keeping = try arguments.value("keep").map(Keeping.init)
+        let command = arguments.value("pipe")
+        guard command == nil || !Bucket.isURL(path) else {
+            throw UsageError(
+                "--pipe (DAYBOOK_PIPE) needs a directory: a bucket is uploaded to anyway")
+        }
         let run = BackupRun(
             source: BackupSource(client: try recorder.connect(), patienceSeconds: wait))
         if try run.source.status().isRehearsal { throw RehearsalRefusal() }
-        let command = arguments.value("pipe")
-        var result =
-            try keeping.map { try run.add(to: path, $0) }
-            ?? run.update(path, verifies: arguments.isSet("verify") || command != nil)
+        var result = try run.make(
+            at: path, keeping: keeping, verifies: arguments.isSet("verify") || command != nil)
         if let stray = Generations.strayLatest(in: path) {
             Warnings.print("daybook: warning: \(stray)")
         }
@@ -156,7 +137,7 @@ package enum BackupCommand {
 
     /// Hands the backup to the command as a tar. What that prints stays out of this one's own output.
     private static func pipe(_ path: String, to command: String) throws {
-        let lock = try DirectoryLock(path)
+        let lock = try DirectoryLock.waiting(for: path)
         // A small tar fits into the pipe, so no SIGPIPE tells that the command left it unread. `read`
         // skips the zeros at a tar's end, which readers may leave.
         let status = try Process.run(

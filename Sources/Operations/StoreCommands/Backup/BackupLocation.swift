@@ -8,10 +8,59 @@ package enum BackupLocation {
     /// Bytes of a mount table. A longer one is not consulted.
     private static let tableLimit = 16 << 20
 
-    /// Refuses `path` if its disk seems not to be mounted.
+    /// The beginning of a URL, such as `ftp://`; nil for a path.
+    static func scheme(of path: String) -> String? {
+        let first = path.prefix { $0 != "/" }
+        guard first.count > 1, first.hasSuffix(":"), path.dropFirst(first.count).hasPrefix("//")
+        else { return nil }
+        return first + "//"
+    }
+
+    /// Refuses a destination that does not mean what its user would expect. `dataDirectory` is one
+    /// that has no store yet.
+    package static func refuseUnusable(_ path: String, dataDirectory: String? = nil) throws {
+        if Bucket.isURL(path) {
+            _ = try Bucket(path)
+        } else if let scheme = scheme(of: path) {
+            throw UsageError(
+                "Daybook cannot back up to \(scheme): name a directory, or s3://BUCKET/PREFIX")
+        } else if path == "-" {
+            throw UsageError(
+                "a backup is not written to standard output: name a directory, and add --pipe COMMAND"
+            )
+        } else if let store = store(around: path, planned: dataDirectory.map(absolute)) {
+            throw UsageError(
+                "\(path) is inside the data directory \(store), and would be lost with it: back up "
+                    + "to a directory outside it, or to s3://BUCKET/PREFIX")
+        }
+    }
+
+    /// The data directory that holds `path`. A disk that is mounted inside it is not part of it.
+    private static func store(around path: String, planned: String?) -> String? {
+        var place = absolute(path)
+        if place == planned { return place }
+        while place != "/", !isMountPoint(place) {
+            place = SmallFile.parent(of: place)
+            if place == planned { return place }
+            guard let found = try? StoreDirectory(place), found.identity != nil else { continue }
+            if found.prefix.isEmpty || found.serveRoot == place { return place }
+        }
+        return nil
+    }
+
+    /// The path from the root, without the symbolic links of its existing part.
+    private static func absolute(_ path: String) -> String {
+        let (existing, missing) = split(path)
+        let names = ((try? Paths.resolved(existing)) ?? existing).split(separator: "/")
+        return "/" + (names.map(String.init) + missing).joined(separator: "/")
+    }
+
+    /// Refuses `path` if it is unusable, or its disk seems not to be mounted.
     ///
     /// `metrics` remember whether an earlier run made a backup there.
-    static func validate(_ path: String, metrics: BackupMetrics?) throws(CommandFailure) {
+    static func validate(_ path: String, metrics: BackupMetrics?) throws {
+        try refuseUnusable(path)
+        if Bucket.isURL(path) { return }
         if let absent = absentMount(for: path) {
             throw CommandFailure(
                 .local,
@@ -75,13 +124,11 @@ package enum BackupLocation {
 
     /// The innermost mount point of /etc/fstab that holds the path, unless something is mounted there.
     static func absentMount(for path: String) -> String? {
-        let (existing, missing) = split(path)
         // Listing the directory triggers an automount, so it comes before the table is read.
-        _ = try? SmallFile.names(in: existing)
-        let resolved = (try? Paths.resolved(existing)) ?? existing
+        _ = try? SmallFile.names(in: split(path).existing)
         let mounted = mountPoints(in: "/proc/self/mounts")
         guard !mounted.isEmpty else { return nil }
-        let full = ([resolved == "/" ? "" : resolved] + missing).joined(separator: "/") + "/"
+        let full = absolute(path) + "/"
         let holders =
             (mountPoints(in: "/etc/fstab").map { (try? Paths.resolved($0)) ?? $0 } + mounted)
             .filter { $0 != "/" && full.hasPrefix($0 + "/") }

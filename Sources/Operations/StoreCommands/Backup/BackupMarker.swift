@@ -20,6 +20,8 @@ package struct BackupMarker: Equatable, Sendable {
     let series: BackupSeries
     /// Whether the package's nightly service made it.
     var isService: Bool = false
+    /// What the run that made a dated backup was to keep; nil before release 0.8.0.
+    var keeping: Keeping?
 
     init(of manifest: Manifest, createdAt: Timestamp, series: BackupSeries) {
         self.series = series
@@ -51,6 +53,7 @@ package struct BackupMarker: Equatable, Sendable {
         }
         clusterID = cluster
         isService = answer.isTrue("service", root)
+        keeping = try? Keeping(answer.text("keep", root))
         createdAt = answer.text("created_at", root)
         lastIndex = last
         nextSequence = next
@@ -65,6 +68,7 @@ package struct BackupMarker: Equatable, Sendable {
             object += ["series": series.number, "series_began_at": began]
         }
         if isService { object.add("service", true) }
+        object.add("keep", keeping?.text)
         return object.jsonLine
     }
 

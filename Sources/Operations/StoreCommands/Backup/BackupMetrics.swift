@@ -16,6 +16,7 @@ struct BackupMetrics {
     }
 
     func text(_ result: BackupRun.Result?, nanoseconds: UInt64) -> String {
+        let readsDirectory = readsDirectory && !Bucket.isURL(directory)
         let generations = readsDirectory ? Generations.list(directory) : []
         let last =
             result?.marker ?? generations.last?.marker
@@ -35,7 +36,10 @@ struct BackupMetrics {
                 "\(nanoseconds / 1_000_000_000).\(nanoseconds / 100_000_000 % 10)"
             ),
             ("events", "Events in the last good backup.", last.map { "\($0.nextSequence)" }),
-            ("count", "Backups that are kept.", readsDirectory ? "\(count)" : nil),
+            (
+                "count", "Backups that are kept.",
+                readsDirectory ? "\(count)" : result.map { "\($0.generations)" }
+            ),
         ]
         return rows.map { name, help, value in
             guard let value else { return "" }
@@ -56,7 +60,9 @@ struct BackupMetrics {
     }
 
     private var label: String {
-        directory.reduce(into: "") { text, character in
+        let isURL = BackupLocation.scheme(of: directory) != nil
+        return (isURL ? BackupRecorder.destination(directory) : directory).reduce(into: "") {
+            text, character in
             switch character {
             case "\\": text += "\\\\"
             case "\"": text += "\\\""

@@ -20,6 +20,9 @@ struct BackupPruning {
     /// The existing backups of this store, also from before restores.
     let related: [Generation]
     private let protected: [Generation]
+    /// `related`, and the backup that is to be made.
+    private let planned: [Generation]
+    private let now: Timestamp
     private let all: [Generation]
     private let path: String
 
@@ -43,10 +46,10 @@ struct BackupPruning {
         protectedCount = old.count - expired.count
         heldCount = keeping.superfluous(planned, now: now).count - old.count
         (self.related, self.protected) = (related, protected)
-        (self.all, self.path) = (all, path)
+        (self.all, self.path, self.planned, self.now) = (all, path, planned, now)
     }
 
-    /// The oldest backups whose removal lets `needed` bytes fit. Throws if they must stay.
+    /// The oldest backups, the expired ones first, whose removal lets `needed` bytes fit. Throws if they must stay.
     func makingRoom(for needed: UInt64, in room: BackupRoom) throws -> [Generation] {
         guard room.freeBytes != nil, let chosen = oldest(freeing: room.shortfall(for: needed)),
             let newest = related.last
@@ -56,15 +59,20 @@ struct BackupPruning {
                 needing: needed,
                 advice: "use a larger disk. Keep the older backups: the newest is damaged")
         }
-        if chosen.count <= expired.count { return chosen }
-        let fitting = related.reversed().prefix { $0 != chosen.last }.count + 1
+        if chosen.allSatisfy(expired.contains) { return chosen }
+        let fitting = (1...related.count).last { count in
+            let removed = Keeping.newest(count).superfluous(planned, now: now)
+            return chosen.allSatisfy(removed.contains)
+        }
         throw room.failure(
-            needing: needed, advice: "keep fewer backups with --keep \(fitting) (DAYBOOK_KEEP)")
+            needing: needed, advice: "keep fewer backups with --keep \(fitting ?? 1) (DAYBOOK_KEEP)"
+        )
     }
 
     /// nil if all that may go do not free that much. A file is freed with its last link.
     private func oldest(freeing byteCount: UInt64) -> [Generation]? {
-        let removable = related.dropLast().filter { !protected.contains($0) }
+        let older = related.dropLast().filter { !protected.contains($0) }
+        let removable = older.filter(expired.contains) + older.filter { !expired.contains($0) }
         let names = Set(removable.map(\.name))
         var seen = Set<UInt64>()
         func unseenBytes(_ generation: Generation) -> UInt64 {

@@ -1,3 +1,4 @@
+import BucketWire
 import CommandLine
 import Crypto
 import Diagnosis
@@ -9,8 +10,7 @@ import Records
 /// Tells the cluster how a backup ended. It never touches the backup's disk, which may hang.
 struct BackupRecorder: Sendable {
     enum Outcome: Sendable {
-        case succeeded(
-            nextSequence: UInt64, isVerified: Bool, isUploaded: Bool, isOnServerDisk: Bool)
+        case succeeded(BackupRun.Result)
         case failed(reason: String)
     }
 
@@ -24,7 +24,16 @@ struct BackupRecorder: Sendable {
     init(_ arguments: Arguments, directory: String) {
         self.arguments = arguments
         trigger = Self.isService ? .service : StandardStream.error.isTerminal ? .terminal : .script
-        destination = Self.line("\(Self.host):\(Self.recordedPath(directory))")
+        destination = Self.line(Self.destination(directory))
+    }
+
+    /// A bucket is one destination for all hosts. Of a refused URL only the scheme is kept, because
+    /// the rest may hold a password.
+    static func destination(_ path: String) -> String {
+        guard let scheme = BackupLocation.scheme(of: path) else {
+            return "\(host):\(recordedPath(path))"
+        }
+        return (try? BucketAddress(path) { _ in nil })?.url ?? scheme
     }
 
     /// Whether the package's timer or `serve --backup-directory` has started this backup.
@@ -39,6 +48,7 @@ struct BackupRecorder: Sendable {
     }
 
     static func recordedPath(_ directory: String) -> String {
+        if Bucket.isURL(directory) { return String(destination(directory).dropFirst("s3:".count)) }
         let names = ((try? Paths.absolute(directory)) ?? directory).split(separator: "/")
         return "/" + names.filter { $0 != "." }.joined(separator: "/")
     }
@@ -97,15 +107,18 @@ struct BackupRecorder: Sendable {
     }
 
     private func request(_ outcome: Outcome) -> HTTPRequest {
-        var body: JSONObject = ["destination": destination, "kind": "\(trigger)"]
+        var body: JSONObject = ["destination": destination]
         switch outcome {
-        case .succeeded(let nextSequence, let isVerified, let isUploaded, let isOnServerDisk):
-            let sequence: UInt64 = max(nextSequence, 1) - 1
+        case .succeeded(let result):
+            let sequence: UInt64 = max(result.marker.nextSequence, 1) - 1
+            // The cluster expects further runs of a script that keeps dated backups.
+            let kind = trigger == .script && result.mayBeOneOff ? .terminal : trigger
             body += [
-                "sequence": sequence, "verified": isVerified, "uploaded": isUploaded,
-                "same_disk": isOnServerDisk, "keep": arguments.value("keep"),
+                "kind": "\(kind)", "sequence": sequence, "verified": result.repaired != nil,
+                "uploaded": result.isUploaded, "same_disk": result.isOnServerDisk,
+                "keep": result.generation == nil ? nil : result.marker.keeping?.text,
             ]
-        case .failed(let reason): body.add("reason", Self.line(reason))
+        case .failed(let reason): body += ["kind": "\(trigger)", "reason": Self.line(reason)]
         }
         return HTTPRequest(
             method: "POST", target: "/v1/cluster/backups", contentType: "application/json",

@@ -29,6 +29,19 @@ struct BackupRun {
         var beginsSeries: Bool = false
         /// Whether the command of `--pipe` took the whole backup.
         var isUploaded: Bool = false
+        /// The objects of a backup in a bucket.
+        var objects: BucketUpload.Counts?
+        /// Whether nothing shows a schedule: no `--keep`, and no backup from an earlier night.
+        var mayBeOneOff: Bool = false
+
+        /// `earlier`: the destination's backups before this one.
+        mutating func describe(_ plan: BackupPruning, after earlier: [Generation]) {
+            foreignGenerations = earlier.count - plan.related.count
+            (heldGenerations, protectedGenerations) = (plan.heldCount, plan.protectedCount)
+            beginsSeries = marker.series != earlier.last?.marker.series ?? marker.series
+            let night = (marker.createdSeconds ?? 0) - 20 * 3_600
+            mayBeOneOff = plan.related.allSatisfy { $0.marker.createdSeconds ?? 0 > night }
+        }
     }
 
     /// Where and how a backup is written.
@@ -38,19 +51,65 @@ struct BackupRun {
         let name: String
         let series: BackupSeries
         let room: BackupRoom
+        /// nil for a single backup.
+        var keeping: Keeping?
     }
 
     let source: BackupSource
 
-    /// Brings the one backup in the directory up to date.
-    func update(_ path: String, verifies: Bool) throws -> Result {
-        if Generations.newest(in: path) != nil, BackupMarker(in: path) == nil {
-            throw CommandFailure(
-                .local,
-                "\(path) holds dated backups: add --keep, or use a separate directory for a single "
-                    + "backup")
+    /// Adds a dated backup to a bucket or a directory. A directory that holds a single backup, or the
+    /// beginning of one, is brought up to date in place unless `keeping` is given.
+    func make(at path: String, keeping: Keeping?, verifies: Bool) throws -> Result {
+        var result: Result
+        if Bucket.isURL(path) {
+            result = try upload(to: path, keeping, readsAll: verifies)
+        } else if keeping == nil, try Self.holdsSingleBackup(path) {
+            result = try update(path, verifies: verifies)
+        } else {
+            result = try add(to: path, keeping)
         }
+        if keeping != nil { result.mayBeOneOff = false }
+        return result
+    }
+
+    private static func holdsSingleBackup(_ path: String) throws -> Bool {
+        if BackupMarker(in: path) != nil { return true }
+        return try Generations.newest(in: path) == nil
+            && StoreDirectory.names(in: path).contains {
+                BackupFiles.isOwn($0) && $0 != BackupFiles.lock
+            }
+    }
+
+    /// Makes and checks a whole backup in a temporary directory.
+    func stage(
+        _ log: SealedLog, in path: String, named name: String, _ series: BackupSeries,
+        _ keeping: Keeping
+    ) throws -> Result {
         try SmallFile.createDirectory(path)
+        try log.requireContinuing(path, named: name)
+        let room = try BackupRoom(path, cluster: source.status())
+        let destination = Destination(
+            path: path, name: name, series: series, room: room, keeping: keeping)
+        let needed = room.estimate(log.archive, base: nil)
+        do {
+            guard room.shortfall(for: needed.low) == 0 else {
+                throw SystemError(call: "write \(path)", code: DiskError.noSpace)
+            }
+            let target = try BackupTarget(path, named: name)
+            var result = try copy(log, to: target, destination)
+            try verify(target, destination, &result, removing: { _ in }, mended: { _ in })
+            result.isOnServerDisk = false
+            return result
+        } catch  where BackupRoom.isOutOfSpace(error) {
+            try? BackupFiles.removeOwn(in: path)
+            throw room.failure(
+                of: "the temporary copy of a backup", needing: room.raised(needed.high),
+                advice: "name a directory on another disk in TMPDIR")
+        }
+    }
+
+    /// Brings the one backup in the directory up to date.
+    private func update(_ path: String, verifies: Bool) throws -> Result {
         let target = try BackupTarget(path, named: path)
         let log = try SealedLog(source, continuing: path)
         let room = try BackupRoom(path, cluster: source.status())
@@ -75,16 +134,17 @@ struct BackupRun {
     }
 
     /// Makes another dated backup, and removes what `keeping` does not keep.
-    func add(to path: String, _ keeping: Keeping) throws -> Result {
+    private func add(to path: String, _ given: Keeping?) throws -> Result {
         var generations = try Generations(path)
+        let keeping = try given ?? Keeping(continuing: generations.all, in: path)
         let base = generations.newestPath
         let log = try SealedLog(source, continuing: base)
         let series = try BackupSeries.choose(
-            for: log.archive, after: generations.all, in: path, now: .now)
+            for: log.archive, after: generations.all, in: path, named: path, now: .now)
         let beginsSeries = series != generations.all.last?.marker.series ?? series
         let room = try BackupRoom(path, cluster: source.status())
         let destination = Destination(
-            path: generations.attemptPath, name: path, series: series, room: room)
+            path: generations.attemptPath, name: path, series: series, room: room, keeping: keeping)
         func pruning(_ all: [Generation]) -> BackupPruning {
             BackupPruning(all, in: path, adding: log.archive, to: series, keeping, now: .now)
         }
@@ -110,13 +170,10 @@ struct BackupRun {
                 continue
             }
             let plan = pruning(generations.all)
-            result.foreignGenerations = generations.all.count - plan.related.count
+            result.describe(plan, after: generations.all)
             result.generation = try generations.finish(now: .now).name
             result.removedGenerations = removed + (try generations.remove(plan.expired))
             result.generations = generations.all.count - result.foreignGenerations
-            result.heldGenerations = plan.heldCount
-            result.protectedGenerations = plan.protectedCount
-            result.beginsSeries = beginsSeries
             return result
         }
     }
@@ -154,7 +211,7 @@ struct BackupRun {
     ) throws -> Result {
         target.reserve(destination.room.reservedBytes)
         try target.take(from: source, through: log.index, checkpoint: log.checkpoint)
-        let marker = try target.finish(series: destination.series)
+        let marker = try target.finish(series: destination.series, keeping: destination.keeping)
         if log.checkpoint == nil {
             StandardStream.error.write(
                 "daybook: warning: the cluster returned no signed checkpoint, so the backup has an "
@@ -215,17 +272,28 @@ struct BackupRun {
 
 extension BackupRun.Result {
     func text(_ path: String) -> String {
-        let place = generation.map { "\(path)/\($0)" } ?? path
-        var text =
-            "\(place): \(marker.events) of cluster \(marker.clusterID)\n"
-            + "\(Counted.text(copied.segments, "segment")) copied "
-            + "(\(ByteText.text(copied.bytes))), "
-            + "\(Counted.text(copied.kept, "was", "were")) there already, "
-            + "\(copied.removed) removed\n"
+        let root = objects == nil ? path : BackupRecorder.destination(path)
+        let place = generation.map { "\(root)/\($0)" } ?? path
+        var text = "\(place): \(marker.events) of cluster \(marker.clusterID)\n"
+        if let objects {
+            text +=
+                "\(Counted.text(objects.uploaded, "object")) uploaded "
+                + "(\(ByteText.text(objects.uploadedBytes))), "
+                + "\(Counted.text(objects.kept, "was", "were")) there already, "
+                + "\(objects.readBack) read back\n"
+                + objects.damaged.map { "\(root)/\($0) was damaged, and is uploaded anew\n" }
+                .joined()
+        } else {
+            text +=
+                "\(Counted.text(copied.segments, "segment")) copied "
+                + "(\(ByteText.text(copied.bytes))), "
+                + "\(Counted.text(copied.kept, "was", "were")) there already, "
+                + "\(copied.removed) removed\n"
+        }
         if let repaired {
             text +=
                 repaired.isEmpty
-                ? "verified: no file is damaged\n"
+                ? "verified\(objects == nil ? "" : " before the upload"): no file is damaged\n"
                 : "verified: \(repaired.joined(separator: ", ")) "
                     + "\(repaired.count == 1 ? "was" : "were") damaged and copied anew; check this disk\n"
         }
@@ -269,6 +337,13 @@ extension BackupRun.Result {
             "repaired": repaired, "nodes_refused": refusedNodes.isEmpty ? nil : refusedNodes,
             "uploaded": isUploaded ? true : nil,
         ]
+        if let objects {
+            object += [
+                "objects_uploaded": objects.uploaded, "bytes_uploaded": objects.uploadedBytes,
+                "objects_kept": objects.kept, "objects_read_back": objects.readBack,
+                "objects_damaged": objects.damaged,
+            ]
+        }
         if let generation {
             object += [
                 "series": marker.series.number, "backup": generation, "backups_kept": generations,

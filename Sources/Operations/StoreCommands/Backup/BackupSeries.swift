@@ -19,7 +19,8 @@ struct BackupSeries: Equatable, Sendable {
     /// The series to which a backup of `archive` belongs. Throws if it must not become the newest
     /// of `generations`: only a restore brings in a new cluster.
     static func choose(
-        for archive: Manifest, after generations: [Generation], in path: String, now: Timestamp
+        for archive: Manifest, after generations: [Generation], in path: String, named name: String,
+        now: Timestamp
     ) throws(HistoryConflict) -> BackupSeries {
         guard let newest = generations.last else { return .first }
         let marker = newest.marker
@@ -29,7 +30,7 @@ struct BackupSeries: Equatable, Sendable {
         if let own = generations.last(where: { $0.marker.clusterID == archive.clusterID }) {
             // A copy that was restored for a drill must not lock out the original.
             let known = Manifest(backup: "\(path)/\(own.name)")
-            if let known { try FetchValidation.require(archive, continues: known, named: path) }
+            if let known { try FetchValidation.require(archive, continues: known, named: name) }
             mayFollow =
                 known != nil
                 && other?.segments.contains { $0.clusterID == archive.clusterID } == true
@@ -43,7 +44,7 @@ struct BackupSeries: Equatable, Sendable {
         guard mayFollow, marker.series.number < .max else {
             throw HistoryConflict(
                 reason:
-                    "\(path) is a backup of cluster \(marker.clusterID), which this server does "
+                    "\(name) is a backup of cluster \(marker.clusterID), which this server does "
                     + "not continue. Nothing was changed. If the server has lost its data, "
                     + "bring it back with `daybook restore --replace`. Otherwise use a new directory"
             )

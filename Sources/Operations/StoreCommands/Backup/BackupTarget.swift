@@ -50,16 +50,14 @@ final class BackupTarget {
         do throws(SystemError) {
             disk = try DirectoryDisk(path: path)
         } catch { throw .local(error) }
-        do throws(DiskError) {
-            manifest = try Manifest.load(from: disk, hash)
-        } catch { throw .local(Self.failure(error, path)) }
         guard try StoreLayout.takesBackup(disk) else {
             throw CommandFailure(
                 .local, "\(path) is not empty and holds no backup: use a new or empty directory")
         }
-        do throws(SystemError) {
-            lock = try DirectoryLock(path)
-        } catch { throw .local(error) }
+        lock = try DirectoryLock.waiting(for: path)
+        do throws(DiskError) {
+            manifest = try Manifest.load(from: disk, hash)
+        } catch { throw .local(Self.failure(error, path)) }
     }
 
     /// Makes every write fail that would leave fewer bytes free.
@@ -202,11 +200,11 @@ final class BackupTarget {
 
     /// Says through which entry the backup goes, and removes what is no longer part of it.
     /// Checkpoint and tree are stored for later checks of the events (`TreeCheck`).
-    func finish(series: BackupSeries) throws -> BackupMarker {
+    func finish(series: BackupSeries, keeping: Keeping?) throws -> BackupMarker {
         guard let manifest else { preconditionFailure("a backup without its manifest") }
         try makeTree(of: manifest)
         var marker = BackupMarker(of: manifest, createdAt: Timestamp.now, series: series)
-        marker.isService = BackupRecorder.isService
+        (marker.isService, marker.keeping) = (BackupRecorder.isService, keeping)
         do throws(DiskError) {
             if let checkpoint {
                 try disk.replace(TreeCheck.keyName, with: checkpoint.key)
@@ -267,9 +265,25 @@ final class BackupTarget {
 
 /// One backup at a time into a directory.
 final class DirectoryLock {
+    /// The wait for another run, which is as long as a nightly backup may take. Then this one fails.
+    private static let waitHours: Int = 6
+
     private let lock: FileLock
 
     init(_ path: String) throws(SystemError) {
         lock = try FileLock(path + "/lock")
+    }
+
+    /// Takes the lock as soon as it is free. Several hosts may share one directory.
+    static func waiting(for path: String) throws(CommandFailure) -> DirectoryLock {
+        for round in 0..<waitHours * 36_000 {
+            do throws(SystemError) { return try DirectoryLock(path) } catch {
+                guard error.isInUse else { throw .local(error) }
+            }
+            if round == 0 { Warnings.print("daybook: waiting for another backup into \(path)") }
+            Thread.sleep(milliseconds: 100)
+        }
+        throw CommandFailure(
+            .local, "another backup into \(path) has not ended within \(waitHours) hours")
     }
 }

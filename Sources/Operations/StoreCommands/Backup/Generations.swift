@@ -5,9 +5,11 @@ import Linux
 import Records
 import SegmentLog
 
-/// How many generations of a backup stay: `7`, or `30d` for those of the last 30 days.
+/// Which dated backups stay: `7` for the newest seven and the last of each of seven days, or `30d`
+/// for all of the last 30 days.
 enum Keeping: Equatable, Sendable {
     static let limit = 10_000
+    private static let standardCount: Int = 14
     case newest(Int)
     case days(Int)
 
@@ -23,10 +25,33 @@ enum Keeping: Equatable, Sendable {
         self = isDays ? .days(number) : .newest(number)
     }
 
+    /// The rule for a run without `--keep`: that of the last run, but no fewer than the standard number.
+    init(continuing generations: [Generation], in name: String) throws(CommandFailure) {
+        switch generations.last.map(\.marker.keeping) ?? .newest(Self.standardCount) {
+        case .newest(let count): self = .newest(max(count, Self.standardCount))
+        case .days(let count): self = .days(count)
+        case nil:
+            throw CommandFailure(
+                .local, "\(name) holds dated backups of an earlier release: add --keep once")
+        }
+    }
+
+    var text: String {
+        switch self {
+        case .newest(let count): "\(count)"
+        case .days(let count): "\(count)d"
+        }
+    }
+
     /// Which of these go, the oldest first in `generations`. The newest always stays.
     func superfluous(_ generations: [Generation], now: Timestamp) -> [Generation] {
         switch self {
-        case .newest(let count): return Array(generations.dropLast(count))
+        case .newest(let count):
+            let days = generations.map { $0.marker.createdAt.prefix(10) }
+            let lastOfDay = Dictionary(zip(days, days.indices)) { _, later in later }
+            let daily = Set(lastOfDay.values.sorted().suffix(count))
+            return generations.indices.dropLast(count).filter { !daily.contains($0) }
+                .map { generations[$0] }
         case .days(let count):
             let end = RFC3339.text(
                 now.advanced(byMicroseconds: -count * 86_400 * 1_000_000))
@@ -67,7 +92,7 @@ struct Generation: Equatable, Sendable {
     let name: String
     let marker: BackupMarker
 
-    fileprivate var order: (UInt32, UInt64, String) {
+    var order: (UInt32, UInt64, String) {
         (marker.series.number, marker.lastIndex, name)
     }
 }
@@ -79,13 +104,13 @@ struct Generation: Equatable, Sendable {
 /// while another generation has it: `BackupTarget` replaces names.
 struct Generations: ~Copyable {
     static let latest = "latest"
-    private static let unfinished = "unfinished"
+    static let unfinished = "unfinished"
     private static let removed = ".removed"
 
     let path: String
     /// The oldest first, by series and then in the order of the log: clocks may have gone back.
     private(set) var all: [Generation]
-    private let lock: FileLock
+    private let lock: DirectoryLock
 
     init(_ path: String) throws {
         guard BackupMarker(in: path) == nil else {
@@ -96,28 +121,44 @@ struct Generations: ~Copyable {
             )
         }
         try SmallFile.createDirectory(path)
-        let names = try SmallFile.names(in: path)
-        let known = names.filter {
-            Self.isDated($0.hasSuffix(Self.removed) ? String($0.dropLast(Self.removed.count)) : $0)
+        try Self.requireReadable(path)
+        func isKnown(_ name: String) -> Bool {
+            Self.isDated(
+                name.hasSuffix(Self.removed) ? String(name.dropLast(Self.removed.count)) : name)
         }
         let own = [
             Self.latest, Self.latest + ".new", Self.unfinished, BackupFiles.lock,
             UnusedBackups.folder,
         ]
-        let others = names.filter {
-            !known.contains($0) && !own.contains($0) && !BackupFiles.isSystemFile($0)
+        let others = try SmallFile.names(in: path).filter {
+            !isKnown($0) && !own.contains($0) && !BackupFiles.isSystemFile($0)
         }
         guard others.isEmpty || !Self.list(path).isEmpty else {
             throw CommandFailure(
                 .local, "\(path) contains other files (\(others[0])): use a new or empty directory")
         }
-        let lock = try FileLock(path + "/lock")
-        for name in known where name.hasSuffix(Self.removed) {
+        let lock = try DirectoryLock.waiting(for: path)
+        for name in try SmallFile.names(in: path)
+        where isKnown(name) && name.hasSuffix(Self.removed) {
             try BackupFiles.remove("\(path)/\(name)")
         }
         self.path = path
         all = Self.list(path)
         self.lock = lock
+    }
+
+    /// Throws if this user may not read a dated backup, which `list` would leave out.
+    static func requireReadable(_ path: String) throws(CommandFailure) {
+        for name in try StoreDirectory.names(in: path) where isDated(name) {
+            guard let error = SystemUser.readError(of: "\(path)/\(name)/\(BackupMarker.name)"),
+                error.isDenied
+            else { continue }
+            throw CommandFailure(
+                .local,
+                "the backup \(path)/\(name) cannot be read (\(error)). Run the command as root, or "
+                    + "give the backups to this user: chown -R \(SystemUser.effectiveID) "
+                    + ShellWord.quoted(path))
+        }
     }
 
     /// The whole backups in the directory; none where there is no such directory.
@@ -151,7 +192,7 @@ struct Generations: ~Copyable {
     }
 
     /// `2026-12-21T020000Z`
-    private static func isDated(_ name: String) -> Bool {
+    static func isDated(_ name: String) -> Bool {
         name.utf8.count == 18 && name.hasPrefix("2") && name.hasSuffix("Z")
     }
 

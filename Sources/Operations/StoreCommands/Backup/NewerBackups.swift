@@ -1,23 +1,44 @@
+import CommandLine
 import Linux
 
 extension OpenedBackup {
     /// The last dated backup of each series beside this one, unless that is this one.
     package var otherBackups: [StoreDirectory] {
-        guard directory.isBackup, directory.tar == nil, let own = try? Paths.resolved(filesPath)
+        guard directory.isBackup, let own = try? Paths.resolved(filesPath)
         else { return [] }
         let parent = SmallFile.parent(of: own)
         let all = Generations.list(parent)
         let last = Dictionary(all.map { ($0.marker.clusterID, $0.name) }) { _, later in later }
         return all.filter { last[$0.marker.clusterID] == $0.name }.map { "\(parent)/\($0.name)" }
-            .filter { $0 != own }.compactMap { try? StoreDirectory($0) }
+            .filter { $0 != own }.compactMap { path in
+                var found = try? StoreDirectory(path)
+                if remote != nil { found?.origin = name(of: path) }
+                return found
+            }
+    }
+
+    /// The name by which the user knows a directory. That of a downloaded backup is its URL.
+    package func name(of path: String) -> String {
+        let parent = SmallFile.parent(of: filesPath)
+        guard let remote, path.hasPrefix(parent + "/") else { return path }
+        return remote.backups.bucket.url + path.dropFirst(parent.count)
+    }
+
+    /// Throws if a dated backup beside this one cannot be read, because it may know of erasures.
+    package func requireOthersReadable() throws {
+        let own = try Paths.resolved(filesPath)
+        guard Generations.isDated(String(own.split(separator: "/").last ?? "")) else { return }
+        try Generations.requireReadable(SmallFile.parent(of: own))
     }
 
     /// The dated backup that was chosen, or else the path as the user gave it.
-    package var chosenPath: String { directory.isBackup && directory.tar == nil ? filesPath : name }
+    package var chosenPath: String {
+        directory.isBackup && directory.origin == nil ? filesPath : name
+    }
 
     /// The dated backups beside this one that may know more, by series and the newest first.
     package var otherSeries: [[String]] {
-        guard directory.isBackup, directory.tar == nil, let own = try? Paths.resolved(filesPath)
+        guard directory.isBackup, let own = try? Paths.resolved(filesPath)
         else { return [] }
         let parent = SmallFile.parent(of: own)
         let all = Generations.list(parent).map {

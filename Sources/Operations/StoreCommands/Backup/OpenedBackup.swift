@@ -10,53 +10,75 @@ import SegmentLog
 import Transparency
 
 /// A backup opened for reading: a backup, a directory of dated backups (the newest counts),
-/// the tar of `backup --pipe`, or a node's directory. Call `close` afterwards.
+/// a bucket, the tar of `backup --pipe`, or a node's directory. Call `close` afterwards.
 package struct OpenedBackup {
     package let directory: StoreDirectory
     /// The path as the user gave it.
     package let name: String
-    /// The temporary directory with the contents of a tar.
-    private let unpacked: String?
+    /// The bucket's backups and the chosen one; nil for a directory or a tar.
+    package private(set) var remote: (backups: BucketBackups, backup: BucketBackup)?
+    /// The temporary directory with what was unpacked or downloaded.
+    private let scratch: ScratchDirectory?
     /// Members of a tar that are no part of a backup.
     private(set) var foreignCount = 0
 
-    /// A tar is unpacked below `parent`; by default below $TMPDIR or /var/tmp. `malformed` is the exit
-    /// code for a file that is no tar of a backup.
-    package init(_ path: String, unpackingIn parent: String? = nil, malformed: ExitCode = .local)
-        throws
-    {
+    /// A tar is unpacked, and a bucket's backup downloaded, below `parent` or else a temporary
+    /// directory. `malformed` is the exit code for a file that is no tar of a backup.
+    package init(
+        _ path: String, unpackingIn parent: String? = nil, malformed: ExitCode = .local,
+        _ options: DownloadOptions = .init()
+    ) throws {
+        if Bucket.isURL(path) {
+            try self.init(BucketBackups(path), in: parent, options)
+        } else {
+            try self.init(file: path, in: parent, malformed: malformed)
+        }
+    }
+
+    private init(_ backups: BucketBackups, in parent: String?, _ options: DownloadOptions) throws {
+        let backup = try backups.chosen()
+        let scratch = try ScratchDirectory(in: parent)
+        do {
+            var download = try BucketDownload(
+                backups.bucket, into: scratch.path, sparesServer: parent == nil)
+            try download.open(backup, of: backups, options)
+            var contents = try StoreDirectory(download.path(of: backup))
+            contents.origin = backups.url(of: backup)
+            directory = contents
+        } catch {
+            scratch.remove()
+            throw error
+        }
+        (name, self.scratch) = (backups.url(of: backup), scratch)
+        remote = (backups, backup)
+    }
+
+    private init(file path: String, in parent: String?, malformed: ExitCode) throws {
         name = path
         guard SmallFile.exists(path) || BackupLocation.absentMount(for: path) != nil else {
             throw CommandFailure(.local, "there is no file or directory \(path)")
         }
         let isDirectory = SmallFile.exists(path + "/.") || !SmallFile.exists(path)
         guard !isDirectory else {
-            unpacked = nil
+            scratch = nil
             directory = try StoreDirectory(path)
             return
         }
-        var base = parent ?? Environment.value("TMPDIR") ?? "/var/tmp"
-        while !SmallFile.exists(base), base != SmallFile.parent(of: base) {
-            base = SmallFile.parent(of: base)
-        }
-        let temporary = "\(base)/.daybook-unpacked-\(Identifier.random())"
-        try SmallFile.createDirectory(temporary)
+        let scratch = try ScratchDirectory(in: parent)
         do {
-            foreignCount = try BackupTar.unpack(path, into: temporary, malformed: malformed)
-            var contents = try StoreDirectory(temporary)
-            contents.tar = path
+            foreignCount = try BackupTar.unpack(path, into: scratch.path, malformed: malformed)
+            var contents = try StoreDirectory(scratch.path)
+            contents.origin = path
             directory = contents
         } catch {
-            try? BackupFiles.remove(temporary)
+            scratch.remove()
             throw error
         }
-        unpacked = temporary
+        self.scratch = scratch
     }
 
-    /// Removes what was unpacked.
-    package func close() {
-        if let unpacked { try? BackupFiles.remove(unpacked) }
-    }
+    /// Removes what was unpacked or downloaded.
+    package func close() { scratch?.remove() }
 
     /// The directory with the manifest and the segments.
     var filesPath: String { directory.disk.path }

@@ -10,15 +10,23 @@ import SegmentLog
 /// Whether the runs into a backup, or into a directory of dated ones, are on time and succeed.
 struct BackupExamination {
     private let path: String
+    /// The directory or the bucket that the user named.
+    private let name: String
     private let generations: [Generation]
     private let marker: BackupMarker
 
     /// nil where there is no backup.
     init?(_ path: String) {
-        self.path = path
+        (self.path, name) = (path, path)
         generations = Generations.list(path)
         guard let marker = generations.last?.marker ?? BackupMarker(in: path) else { return nil }
         self.marker = marker
+    }
+
+    /// `path` is the directory into which a bucket's `newest` backup was downloaded.
+    init(_ url: String, _ generations: [Generation], newest: BucketBackup, in path: String) {
+        (self.path, name) = (path, url)
+        (self.generations, marker) = (generations, newest.marker)
     }
 
     /// `depth`: how much of the files was checked, in words.
@@ -38,14 +46,14 @@ struct BackupExamination {
             findings.append(
                 Finding(
                     name: "backup-late",
-                    problem: "The last backup in \(path) was made at \(marker.createdAt).",
+                    problem: "The last backup in \(name) was made at \(marker.createdAt).",
                     meaning: "Events recorded since then are not in this backup.",
                     command: journal))
         }
         let count = generations.isEmpty ? "a backup" : Counted.text(generations.count, "backup")
         return DoctorReport(
             lookedAt: [
-                "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and "
+                "\(name): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and "
                     + depth
             ], findings: findings,
             warnings: roomWarnings + [Generations.strayLatest(in: path)].compactMap(\.self))
@@ -55,7 +63,7 @@ struct BackupExamination {
         let state = (try? StoreDirectory(path)).flatMap { StoredSetup(readingStateOn: $0.disk) }
         let markers = generations.isEmpty ? [marker] : generations.map(\.marker)
         return (state?.backups ?? StoredBackups()).lateAt(
-            in: BackupRecorder.recordedPath(path),
+            in: BackupRecorder.recordedPath(name),
             madeAt: markers.compactMap { RFC3339.timestamp($0.createdAt) },
             isService: marker.isService)
     }
@@ -72,13 +80,13 @@ struct BackupExamination {
     func comparison(withServerOf arguments: Arguments) -> DoctorReport {
         guard let known = Manifest(backup: generations.last.map { "\(path)/\($0.name)" } ?? path)
         else { return DoctorReport() }
-        let question = "whether the server has the events of \(path)"
+        let question = "whether the server has the events of \(name)"
         do {
             let source = BackupSource(client: try HTTPClient(arguments), patienceSeconds: 0)
             let cluster = try source.status()
             guard cluster.clusterID == "\(known.clusterID)" else {
                 return DoctorReport(warnings: [
-                    "The newest backup in \(path) is of another server, or from before a restore."
+                    "The newest backup in \(name) is of another server, or from before a restore."
                 ])
             }
             let nodes = try source.nodes(archivedThrough: 0, excluding: [])
@@ -104,12 +112,12 @@ struct BackupExamination {
         Finding(
             name: "backup-ahead",
             problem:
-                "The server lacks a part of the log in \(path): its files went back to an earlier copy.",
+                "The server lacks a part of the log in \(name): its files went back to an earlier copy.",
             meaning:
                 "Events may be missing, and erased events and revoked tokens may be back. Backups "
                 + "into this directory fail. Stop the server and restore the backup; DIR stands for "
                 + "its data directory. It says how to get back the server's newer events.",
-            command: "daybook restore \(ShellWord.quoted(path)) --data DIR --replace --keep-tokens")
+            command: "daybook restore \(ShellWord.quoted(name)) --data DIR --replace --keep-tokens")
     }
 
     /// Earlier releases wrote a single backup beside dated ones when --keep was left out.

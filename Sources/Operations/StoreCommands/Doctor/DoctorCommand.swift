@@ -24,7 +24,11 @@ package enum DoctorCommand {
                 diagnosis.unseen.append("the cluster (\(error))")
             }
         }
-        if let path {
+        if let path, Bucket.isURL(path) {
+            diagnosis.add(
+                try BucketExamination.report(
+                    path, server: cluster?.serves == true ? arguments : nil))
+        } else if let path {
             diagnosis.add(
                 try DirectoryReport.make(
                     path, cluster: cluster, flags: Gateways.flags(arguments)))
@@ -45,8 +49,8 @@ extension DoctorCommand {
             words: ["doctor"], operands: "[DIR]", operandCount: 1, isLastOptional: true,
             summary: "find out what is wrong with a server or a backup, and how to fix it",
             details: """
-                Checks the running server, or DIR (a data directory or a backup). With --to and
-                DIR, it checks both. It changes nothing.
+                Checks the running server, or DIR (a data directory, a backup or a bucket). With
+                --to and DIR, it checks both. It changes nothing.
 
                 Exits with 0 if all is well, 1 if you need to act, 3 if no events are accepted.
                 --can-stop is for several servers (nodes). It exits with 0 if the node can be stopped,

@@ -118,7 +118,7 @@ struct DamageAdvice {
         guard let first = reports.first else { return "" }
         let reason = first.damage.first.map { SegmentVerifyCommand.text($0) } ?? ""
         let count = Set(reports.map(\.file)).count
-        return "\(directory.tar ?? directory.disk.path)/\(first.file) is "
+        return "\(directory.origin ?? directory.disk.path)/\(first.file) is "
             + (first.damage.first?.reason == LogDefect.missing.text
                 ? "missing" : "damaged (\(reason))")
             + (count > 1 ? ", and \(count - 1) more." : ".")
@@ -242,7 +242,7 @@ struct DamageAdvice {
         guard recorded.earlier == nil, let given else { return recorded.earlier }
         let repair = try? BackupRepair(
             directory, damaged: checks.damaged, setup, given: given.directory.path)
-        return repair?.earlier.map { given.directory.tar ?? $0 }
+        return repair?.earlier.map { given.directory.origin ?? $0 }
     }
 
     /// No command gives events up while a backup has them, or may.
@@ -380,11 +380,11 @@ struct DamageAdvice {
         let parent = SmallFile.parent(of: directory.disk.path)
         let renewal =
             Generations.newest(in: parent) == nil
-            ? "\(directory.tar == nil ? ShellWord.quoted(directory.path) : "BACKUP") --verify"
+            ? "\(directory.origin == nil ? ShellWord.quoted(directory.path) : "BACKUP") --verify"
             : "\(ShellWord.quoted(parent)) --keep \(Generations.list(parent).count + 1)"
         let restore = (isEdited ? nil : loss).map {
             "\($0.text) \(backupSearch.map { $0 + " " } ?? "")If the server is lost, restore with "
-                + "`\(Self.replacement(of: "DIR", from: directory.tar ?? directory.path))\($0.flag)`."
+                + "`\(Self.replacement(of: "DIR", from: directory.name))\($0.flag)`."
         }
         return StoreProblem(
             .failure, describe(reports),

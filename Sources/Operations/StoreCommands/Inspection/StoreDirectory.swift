@@ -11,6 +11,7 @@ package enum StoreLayout {
     case found(StoreDirectory)
 
     package init(_ path: String) throws(CommandFailure) {
+        try Generations.requireReadable(path)
         let newest = Generations.newest(in: path) ?? Generations.latest
         let names = try StoreDirectory.names(in: path)
         if names.contains(StoredFile.newGenesisName), !names.contains(StoredFile.genesisName) {
@@ -69,8 +70,11 @@ package struct StoreDirectory {
     package let isBackup: Bool
     /// The directory with the genesis, token and keys of `serve`; nil for a node of a cluster.
     package var serveRoot: String?
-    /// The tar that the user named, if `path` is a temporary directory with its contents.
-    var tar: String?
+    /// The tar or the URL that the user named, if `path` is a temporary directory with its contents.
+    var origin: String?
+
+    /// The name for messages and commands.
+    package var name: String { origin ?? path }
 
     /// Fails unless there is a log.
     package init(_ path: String) throws(CommandFailure) {

@@ -23,7 +23,7 @@ package struct StoreInspection {
     }
 
     /// Bytes of segments that take a few seconds to check in full.
-    private static let quickBytes: Int = 256 << 20
+    static let quickBytes: Int = 256 << 20
 
     /// The most severe first.
     package private(set) var problems: [StoreProblem] = []

@@ -53,6 +53,9 @@ struct BackupRepair {
             ? ["a backup from before the restore"]
             : recorded.compactMap { report in
                 guard let backup = report.success, backup.lastSequence >= first else { return nil }
+                if Bucket.isURL(report.destination) {
+                    return "\(report.destination) (`daybook repair --from` reads it)"
+                }
                 if backup.isUploaded { return "the upload of \(report.destination)" }
                 return Self.backups(in: report.directory).isEmpty ? report.destination : nil
             }

@@ -35,13 +35,13 @@ package struct OldStores {
         var related: [(store: StoreDirectory, log: StoredLog<DirectoryDisk>)] = []
         for store in stores {
             guard let old = Self.read(store), let present else {
-                summaries.append(DifferenceSummary(store.path, "cannot be read"))
+                summaries.append(DifferenceSummary(store.name, "cannot be read"))
                 continue
             }
             if old.isRelated(to: present) {
                 related.append((store, old))
             } else if !store.isBackup, (try? old.hasEvents()) != false {
-                summaries.append(DifferenceSummary(store.path, "has the events of another Daybook"))
+                summaries.append(DifferenceSummary(store.name, "has the events of another Daybook"))
             }
         }
         guard let present, !related.isEmpty else { return }
@@ -51,11 +51,11 @@ package struct OldStores {
         var words = [root]
         for (index, (store, _)) in related.enumerated() {
             let summary =
-                found.map { DifferenceSummary(store.path, $0.stores[index]) }
-                ?? DifferenceSummary(store.path, "cannot be compared")
+                found.map { DifferenceSummary(store.name, $0.stores[index]) }
+                ?? DifferenceSummary(store.name, "cannot be compared")
             if !summary.text.isEmpty { summaries.append(summary) }
             if summary.hasRecoverable, elsewhere.contains(where: { $0.path == store.path }) {
-                words.append(store.path)
+                words.append(store.name)
             }
         }
         guard summaries.contains(where: \.hasRecoverable) else { return }

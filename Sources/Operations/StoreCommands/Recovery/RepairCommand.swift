@@ -17,7 +17,8 @@ package enum RepairCommand {
             flags: [
                 .inspectedDirectory,
                 Flag.value(
-                    "from", "BACKUP", "a backup's directory or tar (default: the backups on record)"
+                    "from", "BACKUP",
+                    "a backup's directory, bucket or tar (default: the backups on record)"
                 )
                 .withoutVariable,
             ],
@@ -37,7 +38,9 @@ package enum RepairCommand {
         guard !directory.isBackup else {
             throw CommandFailure(.local, "\(path) is a backup: give --data the server's directory")
         }
-        let backup = try arguments.value("from").map { try OpenedBackup($0) }
+        let backup = try arguments.value("from").map {
+            try OpenedBackup($0, DownloadOptions(allowsDamage: true))
+        }
         defer { backup?.close() }
         var inspection = try StoreInspection(directory, .full, backup: backup)
         let damaged = try inspection.requireFiles().damaged

@@ -31,9 +31,12 @@ package struct RestoreRoom {
         room = try? BackupRoom(place, cluster: ClusterView())
     }
 
-    /// Opens a backup. A tar is unpacked below `parent`, on the output's disk.
-    package func open(_ path: String, unpackingIn parent: String) throws -> OpenedBackup {
-        do { return try OpenedBackup(path, unpackingIn: parent) } catch {
+    /// Opens a backup. A tar is unpacked, or a bucket downloaded, below `parent`, on the output's disk.
+    package func open(_ path: String, unpackingIn parent: String, dropsDamaged: Bool) throws
+        -> OpenedBackup
+    {
+        let options = DownloadOptions(allowsDamage: dropsDamaged, includesLater: true)
+        do { return try OpenedBackup(path, unpackingIn: parent, options) } catch {
             guard BackupRoom.isOutOfSpace(error), let room, let tar = PathStatus(path) else {
                 throw error
             }

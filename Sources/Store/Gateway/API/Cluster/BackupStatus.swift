@@ -36,8 +36,11 @@ package enum BackupStatus {
         if view.isService || !gaps.isEmpty {
             let interval = gaps.isEmpty ? day : gaps.reduce(0, +) / gaps.count
             let count = max(Int(backup.keep), 1)
+            // A bucket loses the files of a removed backup one run later.
+            let delay = view.name.hasPrefix("s3://") ? interval : 0
             view.keptUntil = now.advanced(
-                byMicroseconds: backup.keepsDays ? count * day + interval : count * interval)
+                byMicroseconds: delay
+                    + (backup.keepsDays ? count * day + interval : count * interval))
         }
         return view
     }
