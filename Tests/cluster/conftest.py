@@ -43,7 +43,7 @@ def isolation(request, release_build):
         tempfile.tempdir = str(MEMORY)
     before = dict(os.environ)
     for name in before:
-        if name.startswith("DAYBOOK_") and not name.startswith("DAYBOOK_TEST_"):
+        if name.startswith(("DAYBOOK_", "AWS_")) and not name.startswith("DAYBOOK_TEST_"):
             del os.environ[name]
     yield
     os.environ.clear()

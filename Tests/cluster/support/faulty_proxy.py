@@ -85,7 +85,7 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
         with contextlib.suppress(OSError, http.client.HTTPException):
             request.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             with self.front.wrap_socket(request, server_side=True) if self.front else request as client:
-                Forwarder(client, address, self)
+                self.RequestHandlerClass(client, address, self)
 
     def connect(self) -> http.client.HTTPConnection:
         if self.back:
