@@ -174,6 +174,8 @@ struct ClusterCommandTests {
         (.refused(.lastVoter, detail: "d"), 409, "last-voter"),
         (.refused(.losesQuorum, detail: "d"), 409, "would-lose-quorum"),
         (.refused(.full, detail: "d"), 409, "too-many-members"),
+        (.refused(.tooManyCopies, detail: "d"), 409, "too-many-copies"),
+        (.refused(.beyondLog, detail: "d"), 409, "beyond-the-log"),
         (.members(members), 200, "{\"entry\":7,\"voters\":1,\"members\":[{\"id\":1,"),
         (
             .members(members), 200,

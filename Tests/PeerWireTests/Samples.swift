@@ -52,6 +52,7 @@ struct Sample: Sendable {
         status.storage.compaction.figures.expired = 3
         status.shortage = RoomShortage(work: .erasure, byteCount: 5)
         status.readerCount = 8
+        status.uncopied = [UncopiedEvent(sequence: Sequence(4), recordedAt: .init(microseconds: 5))]
         status.storage.compaction.holds = 4
         status.storage.compaction.caseHolds = 2
         status.rules = RulesInForce(.v2, since: LogIndex(4))
@@ -341,6 +342,7 @@ struct Sample: Sendable {
                     held: [HeldEvents.Row(uniqueID: [0x61], caseName: [0x62])], unchecked: [[0x63]])
             ),
             .coverage(CoveragePage(events: 3, next: Sequence(9))),
+            .copy(CopyGrant(destination: "é:/a", isGranted: false, writer: "b")),
             .rules(RulesInForce(.v2, since: LogIndex(7)), wasSo: true),
         ]
         + ClusterReply.Reason.allCases.map { .refused($0, detail: "é") }
@@ -427,6 +429,7 @@ struct Sample: Sendable {
         .change(.add(NodeID(4), address: "é:1")), .change(.promote(NodeID(4))),
         .change(.remove(NodeID(4))), .change(.move(NodeID(4), address: "é:2")),
         .raiseRules(record: command[0].record),
+        .copy(CopyReport(destination: "é:/a", writer: Identifier(high: 1, low: 2), host: "b")),
     ]
 
     static let cluster: [Sample] = {

@@ -100,6 +100,12 @@ struct DoctorTests {
         root(#""compaction":{"run":{\#(members)}}"#)
     }
 
+    private static func late(_ kind: FindingKind) -> (String, String, String) {
+        if kind == .backupLate { return backup(#""late_at":"2026-12-03T00:00:00.000000Z""#) }
+        let copy = #"{"since":"\#(weeksAgo)","lacks_since":"\#(weeksAgo)","age_seconds":1731600}"#
+        return root(#""backups":{"copies":[\#(copy)]}"#)
+    }
+
     private static func senders(isKnown: Bool) -> String {
         isKnown
             ? #""failing_senders":[{"application":"a","count":10}]"#
@@ -150,7 +156,7 @@ struct DoctorTests {
         case .certificateRunsOut: root(#""certificates":[{"holder":"a","days_left":3}]"#)
         case .backupMissing: root(#""backups":{},"retention":{"oldest_event":{"sequence":1}}"#)
         case .backupFailed: backup(#""failure":"full""#)
-        case .backupLate: backup(#""late_at":"2026-12-03T00:00:00.000000Z""#)
+        case .backupLate, .copyLate: late(kind)
         case .compactionFailed: run(#""policy":"latest","state":"no-majority","segments":3"#)
         case .compactionHeldUp: run(#""waited_for":[{"unread_since":"\#(weeksAgo)"}]"#)
         case .retentionSuspended: root(#""retention":{"suspended_by":"restore"}"#)

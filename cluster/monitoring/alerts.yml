@@ -362,13 +362,22 @@ groups:
             finding!~"disk-damages|disk-full|log-ahead|witness-failing|signing-stalled",
             finding!~"log-keys-differ|certificate-runs-out|compaction-failed",
             finding!~"erasures-pending|mail-stuck|sink-paused|sink-waiting",
-            finding!~"notifications-unread|voter-missing|subscription-overdue"}) > 0
+            finding!~"notifications-unread|voter-missing|subscription-overdue|copy-late"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: Daybook has reported {{ $labels.finding }} for an hour.
           description: The console's Cluster page and `daybook doctor` say what it means.
           runbook_url: docs/guides/runbooks.md#another-finding
+
+      - alert: DaybookCopyLate  # copy-late
+        expr: max without (instance) (daybook_findings{finding="copy-late"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A copy that follows the log is more than five minutes behind.
+          description: The newer events are on the nodes alone. `daybook status` shows the last error.
+          runbook_url: docs/guides/runbooks.md#the-copy-is-late
 
       # From the node exporter of the host that makes backups.
       - alert: DaybookBackupLate

@@ -310,6 +310,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="DaybookBackupLate"}', value: 2}
 
+  - name: a copy is late, by two gateways
+    interval: 15s
+    input_series:
+      - {series: 'up{job="daybook", instance="a"}', values: '1x8'}
+      - {series: 'daybook_findings{instance="a", finding="copy-late"}', values: '0 1x7'}
+      - {series: 'daybook_findings{instance="b", finding="copy-late"}', values: '0 1x7'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="DaybookCopyLate"}', value: 1}
+
   - name: one witness is unreachable, and another is ahead of the log
     interval: 1m
     input_series:

@@ -102,6 +102,7 @@ package struct ClusterExamination {
         lookAtCertificates()
         findings += AlertingFindings.findings(self)
         findings += BackupFindings(self)?.findings ?? []
+        findings += lateCopies
         lookAtCompaction()
         findings += readersHoldingUpCompaction
         lookAtRetention()

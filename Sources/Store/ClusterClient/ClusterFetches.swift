@@ -30,7 +30,8 @@ extension ClusterClient {
             return advance(TreeFetch(exchange: exchange, item: asked, deadline: deadline), now: now)
         }
         guard let node = node ?? leader ?? nodes.first(where: \.isOpen)?.id,
-            nodes.contains(where: { $0.id == node && $0.isOpen })
+            let link = nodes.first(where: { $0.id == node }), link.isOpen,
+            item.spoken <= link.version ?? .newest
         else {
             deliveries.append(.fetched(exchange, item, nil))
             return

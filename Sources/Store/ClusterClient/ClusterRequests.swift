@@ -42,7 +42,7 @@ extension ClusterClient {
             // Whom it was sent to since may do it.
             return
         case .leads, .estimate, .holds, .retention, .sealed, .members, .rules, .refused,
-            .caseHolds, .coverage, .heldEvents:
+            .caseHolds, .coverage, .heldEvents, .copy:
             var outcome = reply.outcome
             if case .members(var report) = outcome {
                 report.members = checkingDisks(of: report.members)

@@ -89,7 +89,7 @@ extension CommandAnswer {
             self = .session(signIn.session.id)
         case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions),
             .directory(.setClock), .directory(.setClockErrors),
-            .directory(.leases):
+            .directory(.leases), .directory(.backup(.copy)):
             return nil
         case .directory: self = .changed
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,

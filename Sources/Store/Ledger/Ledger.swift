@@ -367,7 +367,8 @@ package struct Ledger {
             // The ciphertext that it deletes or replaces has to leave the segments.
             if directory.losesSecret(by: change) { retention.deletedUsers(at: header.index) }
         }
-        guard rules.version.admits(clockChange: change), rules.version.admits(readerChange: change)
+        guard rules.version.admits(clockChange: change), rules.version.admits(readerChange: change),
+            rules.version.admits(copyChange: change)
         else { throw .malformed(header.index, offset: start) }
         let alertRules: MailRules = directory.mail.rules
         let reading = directory.clockReading

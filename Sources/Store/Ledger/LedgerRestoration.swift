@@ -31,6 +31,7 @@ extension Ledger {
         if known.version > rules.version { rules = known }
         answers = CommandAnswers()
         directory.invitations = InvitationBook()
+        directory.copies = CopyBook()
         directory.clockReading = nil
         alerts.restart()
         let last = restoreEvent ?? Sequence(max(seal.nextSequence.value, 1) - 1)

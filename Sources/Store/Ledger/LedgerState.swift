@@ -108,6 +108,7 @@ extension Ledger {
         if format >= .ninthRules { directory.appendClockErrors(to: &bytes) }
         if format >= .ninthRules { directory.appendDefaultTimes(to: &bytes) }
         if format >= .ninthRules { directory.refusals.appendSection(to: &bytes) }
+        if format >= .ninthRules { directory.copies.appendSection(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
             bytes += [Self.inheritedKeyTag] + inheritedKey
         }
@@ -171,6 +172,7 @@ extension Ledger {
         if format >= .ninthRules { try directory.readClockErrors(&cursor, bytes) }
         if format >= .ninthRules { try directory.readDefaultTimes(&cursor, bytes) }
         if format >= .ninthRules { try directory.refusals.readSection(&cursor, bytes) }
+        if format >= .ninthRules { try directory.copies.readSection(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
         {
             inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())

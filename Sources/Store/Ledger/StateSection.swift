@@ -32,4 +32,5 @@ enum StateSection: UInt8 {
     case clockErrors = 210
     case defaultTimes = 190
     case refusals = 205
+    case copies = 220
 }

@@ -29,11 +29,17 @@ package struct ClusterCommand: Equatable, Sendable {
         case coverage(ofCase: [UInt8], from: Sequence)
         /// Looks up which of these unique_ids are held. Changes nothing.
         case heldEvents([[UInt8]])
+        /// The report is to be in the log, unless another writer holds the destination.
+        case copy(CopyReport)
 
         /// Who speaks less does not know it.
         package var spoken: PeerVersion {
+            switch self {
             // A leader that does not know the newest rules raises them to its own, and calls that done.
-            if case .raiseRules = self { LogRules.newest.spoken } else { .v10 }
+            case .raiseRules: LogRules.newest.spoken
+            case .copy: .v11
+            default: .v10
+            }
         }
     }
 
@@ -71,6 +77,7 @@ package struct ClusterCommand: Equatable, Sendable {
             let name: [UInt8] = try CaseHold.readName(&cursor, bytes)
             action = .coverage(ofCase: name, from: Sequence(try cursor.integer(bytes)))
         case 22: action = .heldEvents(try HeldEvents.readIDs(&cursor, bytes))
+        case 30: action = .copy(try CopyReport(&cursor, bytes))
         case 6: action = .change(try MemberChange(&cursor, bytes))
         case 7:
             let record = bytes.copy(try cursor.counted(bytes))
@@ -110,6 +117,9 @@ package struct ClusterCommand: Equatable, Sendable {
         case .heldEvents(let ids):
             payload.append(22)
             HeldEvents.append(ids, to: &payload)
+        case .copy(let report):
+            payload.append(30)
+            report.append(to: &payload)
         case .change(let change):
             payload.append(6)
             change.append(to: &payload)
@@ -149,6 +159,10 @@ package struct ClusterReply: Equatable, Sendable {
         case full = 11
         /// Somebody runs an older release, or nobody knows what a member runs.
         case olderRelease = 12
+        /// As many destinations follow the log as there may be.
+        case tooManyCopies = 13
+        /// A copy is reported to have events that the log does not have.
+        case beyondLog = 14
     }
 
     package enum Outcome: Equatable, Sendable {
@@ -162,6 +176,7 @@ package struct ClusterReply: Equatable, Sendable {
         /// nil if no case hold has the name.
         case coverage(CoveragePage?)
         case heldEvents(HeldEvents)
+        case copy(CopyGrant)
         /// nil without a schedule.
         case retention(RetentionStatus.Schedule?)
         /// The members, as they are now.
@@ -214,6 +229,7 @@ package struct ClusterReply: Equatable, Sendable {
         case 21:
             outcome = .coverage(try cursor.flag(bytes) ? try CoveragePage(&cursor, bytes) : nil)
         case 22: outcome = .heldEvents(try HeldEvents(&cursor, bytes))
+        case 30: outcome = .copy(try CopyGrant(&cursor, bytes))
         case 7: outcome = .members(try MemberReport(&cursor, bytes))
         case 8:
             let rules = try RulesInForce(&cursor, bytes)
@@ -256,6 +272,9 @@ package struct ClusterReply: Equatable, Sendable {
         case .heldEvents(let events):
             payload.append(22)
             events.append(to: &payload)
+        case .copy(let grant):
+            payload.append(30)
+            grant.append(to: &payload)
         case .retention(let schedule):
             payload.append(9)
             RetentionStatus.Schedule.append(schedule, to: &payload)

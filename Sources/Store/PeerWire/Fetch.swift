@@ -20,6 +20,12 @@ package enum FetchItem: Equatable, Sendable {
     /// The same of a state table, by its SEAL.
     case stateTablePart(LogIndex, from: UInt64)
     case tree(TreeItem)
+    /// Committed entries that follow this one: `FetchedEntries`. The outcome is `absent` if a
+    /// compaction has rewritten them. Only gateways ask for it.
+    case entries(after: LogIndex)
+
+    /// Who speaks less does not know it.
+    package var spoken: PeerVersion { if case .entries = self { .v11 } else { .v10 } }
 
     /// Whether the answer ends with a signed checkpoint.
     package var endsWithNote: Bool {
@@ -34,7 +40,9 @@ package enum FetchItem: Equatable, Sendable {
         switch self {
         case .manifest: .manifestPart(from: offset)
         case .stateTable(let seal): .stateTablePart(seal, from: offset)
-        case .chunkDigests, .chunk, .entry, .entryAt, .manifestPart, .stateTablePart, .tree: nil
+        case .chunkDigests, .chunk, .entry, .entryAt, .manifestPart, .stateTablePart, .tree,
+            .entries:
+            nil
         }
     }
 }
@@ -78,6 +86,7 @@ package struct Fetch: Equatable, Sendable {
         case 6: item = .entryAt(index)
         case 7: item = .manifestPart(from: offset)
         case 8: item = .stateTablePart(index, from: offset)
+        case 50 where index.value < LogIndex.limit: item = .entries(after: index)
         default:
             guard let asked = TreeItem(kind: kind, index.value, first, second) else {
                 throw ByteDefect(offset: payload.lowerBound + 8)
@@ -101,6 +110,7 @@ package struct Fetch: Equatable, Sendable {
             case .stateTablePart(let seal, let offset):
                 (8, seal, Self.low(offset), Self.high(offset))
             case .tree(let item): item.encoded
+            case .entries(let index): (50, index, 0, 0)
             }
         payload.append(kind)
         payload.append(littleEndian: index.value)

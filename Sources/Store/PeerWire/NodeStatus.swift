@@ -107,6 +107,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var readerCount: Int = 1
 
     package var host: HostCondition = .init()
+    /// The oldest event that each copy lacks. Only a log with rules 9 has copies.
+    package var uncopied: [UncopiedEvent] = []
 
     package init(node: NodeID) {
         self.node = node
@@ -163,11 +165,7 @@ package struct NodeStatus: Equatable, Sendable {
         if try cursor.flag(bytes) { retention = try RetentionStatus(&cursor, bytes) }
         handovers = try HandoverCounts(&cursor, bytes)
         if try cursor.flag(bytes) { connectivity = try Connectivity(&cursor, bytes) }
-        // Protocol 10 has a presence flag before each of the next two fields, which is always set.
-        guard try cursor.flag(bytes) else { throw ByteDefect(offset: cursor.offset - 1) }
-        staleMilliseconds = try cursor.integer(bytes)
-        guard try cursor.flag(bytes) else { throw ByteDefect(offset: cursor.offset - 1) }
-        erasedThrough = LogIndex(try cursor.integer(bytes))
+        try readPositions(&cursor, bytes)
         if try cursor.flag(bytes) { signing = try SigningStatus(&cursor, bytes) }
         if try cursor.flag(bytes) { alteration = try Alteration(&cursor, bytes) }
         if try cursor.flag(bytes) { watches = try WatchUsage(&cursor, bytes) }
@@ -176,6 +174,19 @@ package struct NodeStatus: Equatable, Sendable {
         storage.compaction.caseHolds = try cursor.integer(bytes)
         try readOptionalParts(&cursor, bytes)
         try cursor.finish()
+    }
+
+    /// Protocol 10 has the byte 1 before each of the two fields. In protocol 11 the second is 2 if
+    /// `uncopied` follows.
+    private mutating func readPositions(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) {
+        guard try cursor.flag(bytes) else { throw ByteDefect(offset: cursor.offset - 1) }
+        staleMilliseconds = try cursor.integer(bytes)
+        let form: UInt8 = try cursor.integer(bytes)
+        guard form == 1 || form == 2 else { throw ByteDefect(offset: cursor.offset - 1) }
+        erasedThrough = LogIndex(try cursor.integer(bytes))
+        if form == 2 { uncopied = try UncopiedEvent.list(&cursor, bytes) }
     }
 
     private mutating func readOptionalParts(
@@ -236,8 +247,9 @@ package struct NodeStatus: Equatable, Sendable {
         connectivity?.append(to: &payload)
         payload.append(1)
         payload.append(littleEndian: staleMilliseconds)
-        payload.append(1)
+        payload.append(uncopied.isEmpty ? 1 : 2)
         payload.append(littleEndian: erasedThrough.value)
+        if !uncopied.isEmpty { UncopiedEvent.append(uncopied, to: &payload) }
         payload.append(signing == nil ? 0 : 1)
         signing?.append(to: &payload)
         payload.append(alteration == nil ? 0 : 1)

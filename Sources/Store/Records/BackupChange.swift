@@ -109,12 +109,15 @@ package enum BackupChange: Equatable, Sendable {
     case retire(destination: String)
     /// Whether missing, failed and late backups are findings.
     case watch(Bool)
+    /// Bookkeeping, without an administrative event. From `LogRules.v9` on.
+    case copy(CopyReport)
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         switch try cursor.integer(bytes, as: UInt8.self) {
         case 0: self = .report(try BackupReport(&cursor, bytes))
         case 1: self = .retire(destination: try cursor.text(bytes))
         case 2: self = .watch(try cursor.flag(bytes))
+        case 3: self = .copy(try CopyReport(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
     }
@@ -128,6 +131,9 @@ package enum BackupChange: Equatable, Sendable {
             bytes.append(1)
             bytes.append(counted: destination)
         case .watch(let isOn): bytes += [2, isOn ? 1 : 0]
+        case .copy(let report):
+            bytes.append(3)
+            report.append(to: &bytes)
         }
     }
 }

@@ -165,7 +165,8 @@ package struct DirectoryCommand: Equatable, Sendable {
     package var isBookkeeping: Bool {
         switch change {
         case .directory(.useSessions), .directory(.mail(.reports)), .directory(.useSubscriptions),
-            .directory(.leases), .directory(.setClock), .directory(.setClockErrors):
+            .directory(.leases), .directory(.setClock), .directory(.setClockErrors),
+            .directory(.backup(.copy)):
             true
         default: false
         }

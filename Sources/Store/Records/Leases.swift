@@ -12,6 +12,8 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
     case chat(String)
     /// The evaluation of all monitors.
     case monitors
+    /// The writing of the copy at this destination. From `LogRules.v9` on.
+    case copy(String)
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         switch try cursor.integer(bytes, as: UInt8.self) {
@@ -22,6 +24,7 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
             guard ChatTarget.isName(name) else { throw ByteDefect(offset: cursor.offset) }
             self = .chat(name)
         case 4: self = .monitors
+        case 5: self = .copy(try cursor.text(bytes))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
     }
@@ -36,6 +39,9 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
             bytes.append(3)
             bytes.append(counted: name)
         case .monitors: bytes.append(4)
+        case .copy(let destination):
+            bytes.append(5)
+            bytes.append(counted: destination)
         }
     }
 }
@@ -74,6 +80,7 @@ extension Timestamp {
 /// How long leases last after their last renewal. Gateways and leaders must agree on these numbers,
 /// so a change needs new rules.
 package enum LeaseTerm {
+    package static let copyNanoseconds: UInt64 = 15_000_000_000
     package static let mailNanoseconds: UInt64 = 20_000_000_000
     package static let sinkNanoseconds: UInt64 = 30_000_000_000
     package static let subscriberNanoseconds: UInt64 = 60_000_000_000

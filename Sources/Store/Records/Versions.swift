@@ -102,6 +102,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     package var limitsClients: Bool { self >= .v9 }
     /// Every leader knows a submitted record's `RecoveredMark`.
     package var placesRecoveredRevisions: Bool { self >= .v9 }
+    /// The directory has the writer and the position of each copy that follows the log.
+    package var recordsCopies: Bool { self >= .v9 }
 
     package static func < (left: LogRules, right: LogRules) -> Bool {
         left.rawValue < right.rawValue

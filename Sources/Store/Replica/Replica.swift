@@ -50,6 +50,8 @@ package struct Replica {
     var clocks = ClockWatch()
     var peerWatch: PeerWatch
     var oldestEvent = OldestEventWatch()
+    /// The oldest event that each copy lacks, in the order of the copies.
+    var uncopied: [UncopiedEvent] = []
     /// Why a leader does not take this node for a member; nil when none has said so.
     var refusalByLeader: String?
     /// Members that the driver reaches at another address than the log says; only told of.
@@ -222,6 +224,7 @@ package struct Replica {
     ) {
         let version = clients.first { $0.id == client }?.version ?? .newest
         chores.wake(.administration)
+        if case .copy(let report) = command.action { renewLease(by: report, from: client, &turn) }
         administration.take(.cluster(command), from: client, speaking: version, &log, &turn)
         heed(&turn)
     }
@@ -275,6 +278,7 @@ package struct Replica {
         applyCommitted(&turn)
         archive.takeSealed(&log, &turn)
         reportDirectory(&turn)
+        findUncopiedEvents(&turn)
         log.startServing(&turn)
         log.reviewClock(&turn)
         proposeSessionUses(&turn)

@@ -312,6 +312,10 @@ enum AccessCases {
         AccessCase(
             route: "POST /v1/cluster/backups", body: #"{"destination":"a:/b","sequence":1}"#),
         AccessCase(route: "POST /v1/cluster/backups/retire", body: #"{"destination":"a:/b"}"#),
+        AccessCase(route: "GET /v1/cluster/entries"),
+        AccessCase(
+            route: "POST /v1/cluster/copies",
+            body: #"{"destination":"a:/b","writer":"0123456789abcdef0123456789abcdef","host":"a"}"#),
         AccessCase(route: "GET /v1/cluster/members"),
         AccessCase(route: "POST /v1/cluster/members", body: "{\"node\":4,\"address\":\"a:1\"}"),
         AccessCase(

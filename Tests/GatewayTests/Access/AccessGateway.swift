@@ -40,7 +40,9 @@ struct AccessGateway {
     func asked(_ access: AccessCase, _ credential: AccessCredential, method: String) -> String {
         var copy = self
         if access.route.contains("/v1/targets") { copy.storeTargets() }
-        if access.route == "POST /v1/compactions" { copy.gateway.core.state.logRules = .v9 }
+        if ["POST /v1/compactions", "GET /v1/cluster/entries"].contains(access.route) {
+            copy.gateway.core.state.logRules = .v9
+        }
         if InvitationAccessCases.all.contains(where: { $0.route == access.route }) {
             InvitationAccessCases.prepare(&copy.gateway)
         }

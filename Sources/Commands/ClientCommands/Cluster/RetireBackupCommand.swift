@@ -25,9 +25,7 @@ package enum RetireBackupCommand {
         // A name that was copied from a chat message has an invisible word joiner after its colon.
         let name = String(arguments.positional[0].unicodeScalars.filter { $0 != "\u{2060}" })
         let client = try HTTPClient(arguments)
-        if let known = try ClusterView(asking: client).backups?.destinations.map(\.name),
-            !known.contains(name)
-        {
+        if let known = try ClusterView(asking: client).backups?.names, !known.contains(name) {
             throw CommandFailure(
                 .refused,
                 "no backup to \(name) is on record"

@@ -1,6 +1,7 @@
 package import Diagnosis
 import Linux
 import Records
+import Times
 
 /// The record of backups, as `status`, `doctor` and `erase` print it.
 package enum BackupLines {
@@ -11,8 +12,9 @@ package enum BackupLines {
             backups.restoredAt != nil
             ? " since the restore" : backups.recordedSince != nil ? " since the upgrade" : ""
         let places = backups.destinations.map(describe)
+        let copies = (backups.copies ?? []).map(line)
         return (places.isEmpty ? ["none on record\(since)"] : places).map { "last backup: \($0)" }
-            + (backups.isWatched ? [] : ["backups: not watched (watch_backups=false)"])
+            + copies + (backups.isWatched ? [] : ["backups: not watched (watch_backups=false)"])
     }
 
     package static func text(_ view: ClusterView) -> String {
@@ -27,6 +29,21 @@ package enum BackupLines {
         if place.isUploaded { parts.append("uploaded") }
         if place.isOnServerDisk { parts.append("on the server's disk") }
         if let time = place.failedAt { parts.append("the run of \(local(time)) failed") }
+        return parts.joined(separator: ", ")
+    }
+
+    private static func line(of copy: BackupsView.Copy) -> String {
+        let age = copy.ageSeconds.map {
+            $0 == 0 ? "up to date" : "\(DurationText.text(seconds: $0, unitCount: 2)) behind"
+        }
+        var parts = ["copy: \(copy.name)"]
+        if let last = copy.lastSequence {
+            parts += ["copied through sequence \(last)", age ?? "age unknown"]
+        } else {
+            parts.append("nothing copied yet")
+        }
+        parts.append(copy.writer.map { "written by \($0)" } ?? "no writer runs")
+        if let failure = copy.failure { parts.append("last error: \(failure)") }
         return parts.joined(separator: ", ")
     }
 

@@ -2,7 +2,7 @@
 
 import { make } from "./dom.js";
 import { withCode } from "./forms.js";
-import { whole } from "./time.js";
+import { duration, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -12,7 +12,9 @@ import { whole } from "./time.js";
  */
 export function backupList({ backups, findings }) {
   if (!backups) return [];
-  return [backups.destinations.length > 0 && make("ul", { class: "tasks" }, backups.destinations.map((/** @type {Row} */ place) => item(place, findings))),
+  const items = [...(backups.copies ?? []).map((/** @type {Row} */ copy) => copyItem(copy, findings)),
+    ...backups.destinations.map((/** @type {Row} */ place) => item(place, findings))];
+  return [items.length > 0 && make("ul", { class: "tasks" }, items),
     ...remarks(backups).map((text) => make("p", null, withCode(text)))];
 }
 
@@ -38,4 +40,18 @@ function item(place, findings) {
     make("span", null, make("b", null, place.destination), make("br"),
       place.succeeded_at ? `Last backup: ${whole(place.succeeded_at)}, ${place.verified ? "verified" : "not verified"}${place.uploaded ? ", uploaded" : ""}.` : "No good backup yet.",
       place.failed_at && ` The run of ${whole(place.failed_at)} failed.`, isLate && " The next one is late."));
+}
+
+/**
+ * A destination that follows the log.
+ * @param {Row} copy @param {Row[]} findings
+ */
+function copyItem(copy, findings) {
+  const isLate = findings.some(({ finding, subject }) => finding === "copy-late" && subject === copy.destination);
+  const isKnown = copy.last_sequence !== undefined && copy.age_seconds !== undefined;
+  const age = copy.age_seconds === undefined ? "age unknown" : copy.age_seconds === 0 ? "up to date" : `${duration(copy.age_seconds)} behind`;
+  return make("li", null, make("i", { class: `dot ${isKnown && copy.writer && !copy.failure && !isLate ? "good" : "warn"}` }),
+    make("span", null, make("b", null, copy.destination), make("br"),
+      copy.last_sequence === undefined ? "Nothing is copied yet." : `Copied through sequence ${copy.last_sequence}, ${age}.`,
+      copy.writer ? ` Written by ${copy.writer}.` : " No writer runs.", copy.failure && ` Last error: ${copy.failure}`));
 }

@@ -25,6 +25,9 @@ package struct FindingSample: Sendable {
     ) {
         guard let backups, backups.isWatched else { return }
         if !backups.hasBackup { uncertainKinds.insert(.backupMissing) }
+        if backups.copies?.contains(where: { $0.ageSeconds == nil }) == true {
+            uncertainKinds.insert(.copyLate)
+        }
         guard
             (startedAt..<startedAt.advanced(byMicroseconds: Self.catchUpMicroseconds)).contains(now)
         else { return }

@@ -46,6 +46,37 @@ package struct BackupsView: StatusObject {
         }
     }
 
+    /// A destination that follows the log.
+    package struct Copy: StatusObject {
+        package var name: String = ""
+        /// The time of the first report of a writer.
+        package var since: Timestamp = .absent
+        /// The host that writes it; nil if no writer runs.
+        package var writer: String?
+        /// Every event through this one is copied.
+        package var lastSequence: UInt64?
+        /// 0 if the copy lacks no event, and nil if that is unknown.
+        package var ageSeconds: UInt64?
+        /// The time of the oldest committed event that it lacks.
+        package var lacksSince: Timestamp?
+        /// Set from the first failure until the next success.
+        package var failedAt: Timestamp?
+        package var failure: String?
+
+        package init() {}
+
+        package mutating func code(_ coder: inout some StatusCoder) {
+            coder.member("destination", &name)
+            coder.member("since", &since)
+            coder.optional("writer", &writer)
+            coder.optional("last_sequence", &lastSequence)
+            coder.optional("age_seconds", &ageSeconds)
+            coder.optional("lacks_since", &lacksSince)
+            coder.optional("failed_at", &failedAt)
+            coder.optional("failure", &failure)
+        }
+    }
+
     package var isWatched: Bool = true
     /// Whether the gateway's host has the package's timer.
     package var hasTimer: Bool = false
@@ -54,6 +85,8 @@ package struct BackupsView: StatusObject {
     package var recordedSince: Timestamp?
     /// The destination that reported last is the first.
     package var destinations: [Destination] = []
+    /// nil if no destination follows the log.
+    package var copies: [Copy]?
     /// Sentences from `BackupFindings`, for the console.
     package var advice: [String] = []
     package var erasureNote: String?
@@ -66,8 +99,15 @@ package struct BackupsView: StatusObject {
         coder.optional("restored_at", &restoredAt)
         coder.optional("recorded_since", &recordedSince)
         coder.member("destinations", &destinations)
+        coder.optional("copies", &copies)
         coder.member("advice", &advice)
         coder.optional("erasure_note", &erasureNote)
+    }
+
+    /// The destinations of backups and of copies, each once.
+    package var names: [String] {
+        let known = destinations.map(\.name)
+        return known + (copies ?? []).map(\.name).filter { !known.contains($0) }
     }
 
     package var hasBackup: Bool { destinations.contains { $0.succeededAt != nil } }

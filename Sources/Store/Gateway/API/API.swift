@@ -5,7 +5,7 @@ extension Router {
         ErasureRoutes.all, TokenRoutes.all, SessionRoutes.all, SignInRoutes.all, UserRoutes.all,
         ApplicationRoutes.all, RoleRoutes.all, DeploymentRoutes.all, AlertRoutes.all,
         SubscriptionRoutes.all, SinkRoutes.all, PermissionRoutes.all, ClusterRoutes.all,
-        BackupRoutes.all, RecoveryRoutes.all, InvitationRoutes.all,
+        BackupRoutes.all, CopyRoutes.all, RecoveryRoutes.all, InvitationRoutes.all,
         MemberRoutes.all, RetentionRoutes.all, RetentionSettingRoutes.all, CaseHoldRoutes.all,
         ProofRoutes.all, HealthRoutes.all, ScriptRoutes.all, DismissalRoutes.all, MonitorRoutes.all,
         IncidentRoutes.all, TargetRoutes.all, PingRoutes.all, ProviderRoutes.all,

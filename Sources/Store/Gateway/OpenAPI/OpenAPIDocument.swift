@@ -186,6 +186,9 @@ private struct Operation {
         }
         if confirms(.queryTime) { names += ["Daybook-Query-Time", "Daybook-Query-Hint"] }
         if [.query, .from, .asOf].contains(where: confirms) { names.append("Daybook-Times-Read") }
+        if code == 200, route === CopyRoutes.entries {
+            names += ["Daybook-Last-Index", "Daybook-Next-Sequence"]
+        }
         if confirms(.asOf) { names.append("Daybook-As-Of") }
         if confirms(.writtenBy) { names.append("Daybook-Written-By") }
         if code == 200, route.parameters.contains(where: { $0.name == .revisions }) {

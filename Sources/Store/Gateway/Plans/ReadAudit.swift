@@ -35,7 +35,9 @@ package struct ReadAudit {
     }
 
     /// `plan`, preceded by a record if it is a search, a read, a replay or a backup.
-    func recording(_ plan: RequestPlan, of request: Request, _ bytes: Span<UInt8>) -> RequestPlan {
+    mutating func recording(_ plan: RequestPlan, of request: Request, _ bytes: Span<UInt8>)
+        -> RequestPlan
+    {
         var read = AuditedRead()
         switch plan {
         case .read(let one): read.uniqueID = one.uniqueID
@@ -45,6 +47,8 @@ package struct ReadAudit {
         case .cluster(.seal, _): break
         case .fetch(.chunk, _), .fetch(.stateTable, _):
             if recordedBackups.covers(request.credential.id, now: request.time.now) { return plan }
+        case .fetch(.entries, _):
+            if recordedBackups.extend(request.credential.id, now: request.time.now) { return plan }
         default: return plan
         }
         guard read.uniqueID.count <= Limits.shortStringBytes,

@@ -19,6 +19,14 @@ struct RecordedBackups {
         }
     }
 
+    /// Like `covers`, and the record then counts from now. A copy reads all the time, and a record
+    /// every hour would keep an idle cluster's copy busy.
+    mutating func extend(_ credential: TokenID, now: Instant) -> Bool {
+        guard covers(credential, now: now) else { return false }
+        recorded = recorded.filter { $0.credential != credential } + [(credential, now)]
+        return true
+    }
+
     /// Takes note of a command that is in the log.
     mutating func add(_ command: CommandPlan, now: Instant) {
         switch command.then {

@@ -25,6 +25,7 @@ package struct BackupBook: Equatable, Sendable {
         case .report(let report): add(report)
         case .retire(let destination): rows.removeAll { $0.isAt(destination) }
         case .watch(let isOn): isWatched = isOn
+        case .copy: break
         }
     }
 

@@ -131,6 +131,7 @@ extension Directory {
         if let time = provider?.carriesLinksSince { provider?.carriesLinksSince = transform(time) }
         monitors.mapTimes(transform)
         backups.mapTimes(transform)
+        copies.mapTimes(transform)
     }
 }
 

@@ -34,6 +34,7 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var findings: FindingBook = .init()
     package internal(set) var refusals: RefusalBook = .init()
     package internal(set) var backups: BackupBook = .init()
+    package internal(set) var copies: CopyBook = .init()
     package internal(set) var invitations: InvitationBook = .init()
     package internal(set) var targets: TargetBook = .init()
     package internal(set) var mailServer: MailServer?

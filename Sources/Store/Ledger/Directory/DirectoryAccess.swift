@@ -27,6 +27,7 @@ extension Directory {
         try readClockErrors(&cursor, bytes)
         try readDefaultTimes(&cursor, bytes)
         try refusals.readSection(&cursor, bytes)
+        try copies.readSection(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -51,6 +52,7 @@ extension Directory {
         appendClockErrors(to: &bytes)
         appendDefaultTimes(to: &bytes)
         refusals.appendSection(to: &bytes)
+        copies.appendSection(to: &bytes)
         return bytes
     }
 

@@ -92,7 +92,7 @@ extension Directory {
         case .signIn(let signIn): return apply(signIn, at: logTime)
         case .recordReads(let isOn): recordsReads = isOn
         case .notify(let recipients): findings.notify = recipients
-        case .backup(let change): backups.apply(change)
+        case .backup(let change): apply(backup: change, at: time)
         case .invitation(let change): invitations.apply(change)
         case .createSubscription(let row): return create(row, at: logTime)
         case .deleteSubscription(let id):

@@ -22,17 +22,19 @@ extension Directory {
         case .chat(let name): mail.isInUse(target: name) ? mail.leaseRecord(ofTarget: name) : nil
         case .monitors:
             monitors.monitors.isEmpty && monitors.holder == nil ? nil : monitors.leaseRecord
+        case .copy(let destination): copies.row(at: destination)?.lease
         }
     }
 
-    /// The leases that nobody else may claim at `time`, in the order of their subjects.
+    /// The leases that nobody else may claim at `time`, in the same order on every node.
     package func heldLeases(at time: Timestamp) -> [LeaseRecord] {
         var held: [LeaseRecord] = [mail.leaseRecord].filter { $0.until > time }
         for row in subscriptionTable.rows(in: .leased) where row.readUntil > time {
             held.append(row.lease)
         }
         held += mail.targetLeases.map { mail.leaseRecord(ofTarget: $0.name) }
-        return monitors.holder == nil ? held : held + [monitors.leaseRecord]
+        if monitors.holder != nil { held.append(monitors.leaseRecord) }
+        return held + copies.rows.filter { $0.holder != nil }.map(\.lease)
     }
 
     private mutating func store(_ record: LeaseRecord) {
@@ -43,6 +45,8 @@ extension Directory {
                 ? nil : MailLease(gateway: record.holder, until: record.until)
         case .chat(let name): mail.store(record, ofTarget: name)
         case .monitors: monitors.holder = record.until == .absent ? nil : record.holder
+        case .copy(let destination):
+            copies.setHolder(record.until == .absent ? nil : record.holder, of: destination)
         case .subscription(let id):
             subscriptionTable.update(id) { row in
                 row.reader = record.holder

@@ -59,6 +59,8 @@ struct Administration {
     private(set) var requests: [Request] = []
     /// The entry that raises the rules, while it is not applied.
     var rulesEntry: LogIndex?
+    /// The newest entry with the report of a copy. There is one at a time.
+    var copyEntry: LogIndex = .zero
     var estimate: RunningEstimate?
     var estimateBasis: EstimateBasis?
     /// The measurement of the last run that was ordered here.
@@ -123,7 +125,7 @@ struct Administration {
         for request in requests { answer(request, with: request.isBegun ? .unknown : .none, &turn) }
         requests.removeAll()
         giveUpEstimate()
-        rulesEntry = nil
+        (rulesEntry, copyEntry) = (nil, .zero)
         compactions = CompactionLead()
     }
 
@@ -249,6 +251,7 @@ struct Administration {
                 last, answer: .sealed(through: last, next: log.catalogue.nextSequence))
             turn.wantsTurn = true
             return nil
+        case .copy(let report): return begin(report, &stage, &log, &turn)
         case .members: return .members(log.memberReport(now: turn.now))
         case .change(let change): return begin(change, of: command, &stage, &log, &turn)
         case .estimate(let order, let place, let readers):
@@ -373,7 +376,7 @@ extension ClusterCommand {
     fileprivate var permissionToChange: (resource: String, action: String)? {
         switch action {
         case .transfer: ("cluster", "transfer")
-        case .seal: ("cluster", "backup")
+        case .seal, .copy: ("cluster", "backup")
         case .raiseRules: ("cluster", "upgrade")
         case .change(.add): ("members", "create")
         case .change(.move): ("members", "update")

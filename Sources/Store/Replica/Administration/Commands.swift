@@ -167,7 +167,7 @@ extension ReplicatedLog {
         switch change {
         case .useSessions, .mail(.reports), .mail(.owe), .mail(.erase), .mail(.heldBack),
             .mail(.eraseHosts), .knowOwners, .unsetDateOrders, .useSubscriptions, .leases,
-            .setClock, .setClockErrors, .resetSubscription(_, _, beginsCopy: true):
+            .setClock, .setClockErrors, .backup(.copy), .resetSubscription(_, _, beginsCopy: true):
             return .refused
         case .createApplication(_, _, let roles?, _) where roles.contains(where: \.isAssignedOnly):
             return ledger.rules.version.limitsClients ? nil : .refused

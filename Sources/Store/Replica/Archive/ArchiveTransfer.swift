@@ -130,7 +130,7 @@ extension Archiver {
             case .stateTable(let seal): takeState(seal, bytes, log)
             case .chunkDigests(let name), .chunk(let name, _):
                 takePiece(of: name, item, bytes, log, &turn)
-            case .entry, .entryAt, .manifestPart, .stateTablePart, .tree: false
+            case .entry, .entryAt, .manifestPart, .stateTablePart, .tree, .entries: false
             }
         if !isRight {
             fetcher.reject(now: turn.now)

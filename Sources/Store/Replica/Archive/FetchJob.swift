@@ -34,6 +34,8 @@ package struct FetchJob: Sendable {
     private let standing: LogStanding
     private let partBytes: Int
     private let log: PublishedLog?
+    /// The plan for `FetchItem.entries`.
+    var entries: EntryRead?
 
     /// `partBytes`: of a state table. `log`: what is told of the tree over all events.
     /// `manifest`: to be given instead of the catalogue's.
@@ -49,7 +51,7 @@ package struct FetchJob: Sendable {
             switch fetch.item {
             case .entry(let index, _), .entryAt(let index): catalogue.place(of: index)
             case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart,
-                .tree:
+                .tree, .entries:
                 nil
             }
         self.standing = standing
@@ -70,7 +72,7 @@ package struct FetchJob: Sendable {
         case .chunkDigests(let name), .chunk(let name, _): .damaged(name)
         case .stateTable(let seal), .stateTablePart(let seal, _): .damagedState(seal)
         case .tree(let item): item.leaves.isEmpty ? .damagedTree : .unproven(item.leaves)
-        case .manifest, .entry, .entryAt, .manifestPart: nil
+        case .manifest, .entry, .entryAt, .manifestPart, .entries: nil
         }
     }
 
@@ -144,6 +146,7 @@ package struct FetchJob: Sendable {
             return encoded(
                 FilePart(
                     digest: segment.stateTable, byteCount: UInt64(byteCount), bytes: bytes))
+        case .entries: return try entries?.run(source, manifest)
         case .tree: return nil
         }
     }
@@ -202,7 +205,8 @@ extension FetchItem {
     var isEntry: Bool {
         switch self {
         case .entry, .entryAt: true
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree:
+        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree,
+            .entries:
             false
         }
     }

@@ -319,7 +319,9 @@ extension FetchItem {
     var segment: SegmentName? {
         switch self {
         case .chunkDigests(let name), .chunk(let name, _): name
-        case .manifest, .stateTable, .entry, .entryAt, .manifestPart, .stateTablePart, .tree: nil
+        case .manifest, .stateTable, .entry, .entryAt, .manifestPart, .stateTablePart, .tree,
+            .entries:
+            nil
         }
     }
 }

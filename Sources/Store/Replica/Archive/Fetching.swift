@@ -14,14 +14,15 @@ extension ReplicatedLog {
     ) {
         var published: PublishedLog?
         if case .tree(let item) = fetch.item { published = publishedLog(item, tree) }
-        turn.fetches.append(
-            FetchJob(
-                destination: destination, fetch: fetch, catalogue: catalogue,
-                standing: LogStanding(
-                    term: consensus.durableTerm,
-                    leads: consensus.role == .leader && consensus.durableTerm == consensus.term,
-                    last: catalogue.lastPosition),
-                partBytes: settings.filePartBytes, log: published, manifest: manifest))
+        var job = FetchJob(
+            destination: destination, fetch: fetch, catalogue: catalogue,
+            standing: LogStanding(
+                term: consensus.durableTerm,
+                leads: consensus.role == .leader && consensus.durableTerm == consensus.term,
+                last: catalogue.lastPosition),
+            partBytes: settings.filePartBytes, log: published, manifest: manifest)
+        if case .entries(let after) = fetch.item { job.entries = EntryRead(after: after, in: self) }
+        turn.fetches.append(job)
     }
 
     /// A leader ends the open segment, unless another one is on its way to the archive.

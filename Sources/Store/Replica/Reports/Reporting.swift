@@ -125,7 +125,7 @@ extension Replica {
         status.elsewhere = elsewhere
         status.certificateEnd = certificateEnd
         status.logAhead = logAhead(now: now)
-        status.host = host
+        (status.host, status.uncopied) = (host, uncopied)
         if status.members.count > 1 {
             status.host.agreedTime = clocks.agreedTime(
                 on: status.node, leader: status.leader, now: now)

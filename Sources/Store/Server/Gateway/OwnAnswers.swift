@@ -102,10 +102,15 @@ extension GatewayServer {
         (node.linkError, node.isLinkRefused) = (failure.reason, failure.isRefusal)
     }
 
+    private var copies: [BackupsView.Copy]? {
+        guard let book = core.state.directory?.copies else { return nil }
+        return CopyStatus.views(book, cluster.nodes, now: Self.wall)
+    }
+
     private func backups(wasUpgraded: Bool) -> BackupsView? {
         guard let book = core.state.directory?.backups else { return nil }
         var view = BackupStatus.view(book, now: Self.wall)
-        view.hasTimer = loops.hasBackupTimer
+        (view.hasTimer, view.copies) = (loops.hasBackupTimer, copies)
         // The state lacks the time of the upgrade, which is no later than this.
         if wasUpgraded, book.restoredAt == nil, book.rows.isEmpty {
             view.recordedSince = loops.recordsBackupsSince.withLock { $0 } ?? Self.wall
@@ -184,6 +189,7 @@ extension GatewayServer {
             core.state.directory?.monitors, logEnd: core.state.logEnd, showsNames: showsNames,
             to: &body)
         BackupStatus.appendMetrics(core.state.directory?.backups, showsNames: showsNames, to: &body)
+        CopyStatus.appendMetrics(copies, showsNames: showsNames, to: &body)
         certificates.appendMetric(to: &body)
         ClusterFindings.appendMetric(findings, to: &body)
         return Response(metrics: body)

@@ -46,7 +46,7 @@ enum BackupRoutes {
                 then: .respond(.json(["destination": destination]))))
     }
 
-    private static let text: RouteParameter.Kind = .text(BackupReport.textBytes, isName: true)
+    static let text: RouteParameter.Kind = .text(BackupReport.textBytes, isName: true)
     private static let schema: Schema = .object([
         .required("destination", .text()), .optional("warning", .text()),
     ])
@@ -65,9 +65,8 @@ enum BackupRoutes {
             ))
     }
 
-    private static func readReport(
-        _ reader: inout ParameterReader, _ bytes: Span<UInt8>, at time: Timestamp
-    ) throws(Refusal) -> BackupReport {
+    /// The parts of the destination before and after its first colon.
+    static func readDestination(_ reader: inout ParameterReader) -> (String, String) {
         let destination = Array((reader.text(.destination) ?? "").utf8)
         let host = destination.prefix { $0 != UInt8(ascii: ":") }
         let directory = destination.dropFirst(host.count + 1)
@@ -77,6 +76,13 @@ enum BackupRoutes {
         {
             reader.fault(.destination, .unrecognized, "HOST:/DIRECTORY")
         }
+        return (String(decoding: host, as: UTF8.self), String(decoding: directory, as: UTF8.self))
+    }
+
+    private static func readReport(
+        _ reader: inout ParameterReader, _ bytes: Span<UInt8>, at time: Timestamp
+    ) throws(Refusal) -> BackupReport {
+        let (host, directory) = readDestination(&reader)
         let kind = reader.text(.kind) ?? "script"
         let trigger = BackupReport.Trigger.allCases.first { "\($0)" == kind }
         if trigger == nil { reader.fault(.kind, .unrecognized, "terminal, script or service") }
@@ -86,8 +92,7 @@ enum BackupRoutes {
         }
         try reader.validateInDeclaredOrder()
         return BackupReport(
-            host: String(decoding: host, as: UTF8.self),
-            directory: String(decoding: directory, as: UTF8.self), trigger: trigger ?? .script,
+            host: host, directory: directory, trigger: trigger ?? .script,
             time: time, result: reason.map { .failed(reason: $0) } ?? .succeeded(success ?? .init())
         )
     }

@@ -54,11 +54,7 @@ package enum BackupStatus {
         func gauge(_ name: String, _ help: String, _ value: (BackupRow) -> Int64) {
             text.metric(name, "gauge", help)
             for (number, row) in zip(1..., rows) {
-                let name = showsNames ? row.last.destination : "\(number)"
-                let label = name.unicodeScalars.map {
-                    $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)"
-                }
-                text.sample("{destination=\"\(label.joined())\"}", value(row))
+                text.sample(label(showsNames ? row.last.destination : "\(number)"), value(row))
             }
         }
         gauge("daybook_cluster_backup_timestamp_seconds", "End of the last good backup, or 0.") {
@@ -74,5 +70,12 @@ package enum BackupStatus {
             $0.lastSuccess?.success?.isUploaded == true ? 1 : 0
         }
         output += text.text.utf8
+    }
+
+    static func label(_ destination: String) -> String {
+        let escaped = destination.unicodeScalars.map {
+            $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)"
+        }
+        return "{destination=\"\(escaped.joined())\"}"
     }
 }

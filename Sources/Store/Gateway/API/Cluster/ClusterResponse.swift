@@ -45,6 +45,7 @@ package enum ClusterResponse {
         case .caseHolds(let rows): return CaseHoldJSON.response(rows)
         case .coverage(let page): return CaseHoldJSON.response(page, requestID: requestID)
         case .heldEvents(let events): return HeldEventRoutes.response(events)
+        case .copy(let grant): return CopyRoutes.response(grant)
         case .retention(let schedule): return RetentionStatusEncoder.response(schedule)
         case .members(let report):
             return json(MemberJSON.report(report, for: author, at: time, state))
@@ -73,6 +74,9 @@ package enum ClusterResponse {
         guard let fetched else {
             let refusal = Refusal(.notReady, "The node does not answer.")
             return state.refuse(refusal, on: .native, requestID: requestID)
+        }
+        if case .entries = item {
+            return CopyRoutes.response(entries: fetched, requestID: requestID)
         }
         return switch fetched.outcome {
         case .found:
@@ -104,6 +108,8 @@ package enum ClusterResponse {
         case .losesQuorum: "would-lose-quorum"
         case .full: "too-many-members"
         case .olderRelease: "older-release"
+        case .tooManyCopies: "too-many-copies"
+        case .beyondLog: "beyond-the-log"
         }
     }
 }

@@ -75,7 +75,7 @@ extension DirectoryCommand.Change {
             .directory(.useSessions), .directory(.mail), .directory(.createSubscription),
             .directory(.useSubscriptions), .directory(.leases), .directory(.changeSink),
             .directory(.monitor), .directory(.target), .directory(.setClock),
-            .directory(.setClockErrors):
+            .directory(.setClockErrors), .directory(.backup(.copy)):
             false
         default: true
         }

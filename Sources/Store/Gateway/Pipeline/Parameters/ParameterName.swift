@@ -22,7 +22,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case monitorQuery, failedQuery, per, cron, intervalSeconds, observedSchedule, graceSeconds
     case maxDurationSeconds, failures, misses, hung, slower, targets, reminderSeconds, includeNotes
     case code, verifier, issuerOfRedirect
-    case destination, keep, verified, uploaded, sameDisk, watchBackups
+    case destination, keep, verified, uploaded, sameDisk, watchBackups, writer, host, release
     case digest, proof, key
     case marks, clusters, writers, openRuns, withoutErasures
 
@@ -170,6 +170,9 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         case .uploaded: "uploaded"
         case .sameDisk: "same_disk"
         case .watchBackups: "watch_backups"
+        case .writer: "writer"
+        case .host: "host"
+        case .release: "release"
         case .digest: "digest"
         case .proof: "proof"
         case .key: "key"
