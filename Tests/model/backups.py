@@ -11,6 +11,7 @@ import proofs
 import retention
 import values
 import writes
+from support.dated_backups import undated
 from violations import Violation, brief, expect, expect_status
 
 FORMS = ("plain", "plain", "dated", "tar")
@@ -28,6 +29,8 @@ def back_up(world, form=None):
     elif form == "tar":
         source = directory.with_suffix(".tar")
         flags = ["--pipe", f"cat > {shlex.quote(str(source))}"]
+    if form != "dated":
+        undated(directory)
     retention.compare_log(world)
     end, later = 0, None
     # If a compaction or an erasure's removal record came in between, the model cannot tell what was copied.

@@ -10,6 +10,7 @@ import pytest
 from support.amounts import scaled
 from support.breakpoints import Breakpoint
 from support.cluster import Cluster
+from support.dated_backups import undated
 from support.files import DISK_BYTES, SCALED_SEGMENTS, fill, flip, small_disk
 from support.harness import until
 from support.load import Load, account_for
@@ -39,7 +40,7 @@ class RestoredCluster(Cluster):
 
 def backup(cluster, directory):
     """Runs daybook backup; returns what it says of itself."""
-    return cluster.run("backup", directory, "--json").json
+    return cluster.run("backup", undated(directory), "--json").json
 
 
 def refusal(cluster, directory):
@@ -308,7 +309,7 @@ class TestBackupAndRestore:
         with open(other / "precious", "w", encoding="utf-8") as file:
             file.write("x")
         said = refusal(cluster, other)
-        assert "holds no backup" in said, said
+        assert "contains other files" in said, said
         assert "precious" in os.listdir(other)
         said = refusal(cluster, cluster.data(1))
         assert "holds no backup" in said, said
@@ -357,7 +358,7 @@ class TestBackupAndRestore:
         fill(cluster, 40, "killed")
         before = json.loads((copy / "backup").read_text())
         copying = Breakpoint(scratch, "write", "*.segment.fetched")
-        with copying.spawn(cluster, "backup", copy) as process, copying.holding(process, "it copies"):
+        with copying.spawn(cluster, "backup", undated(copy)) as process, copying.holding(process, "it copies"):
             process.end(signal.SIGKILL)
         assert any(copy.glob("*.fetched"))
         daybook("verify", copy)

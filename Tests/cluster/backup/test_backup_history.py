@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 from support import mutations
+from support.dated_backups import undated
 from support.files import flip
 from support.harness import until
 from support.signed_backups import FREQUENT_CHECKPOINTS
@@ -50,7 +51,7 @@ def made(box):
     with box.serving(data):
         token = (data / "admin-token").read_text().strip()
         sequence, salt = post_signed(box.port, token, "first")
-        box.run("backup", good).expect(0)
+        box.run("backup", undated(good)).expect(0)
         box.run("backup", dated, "--keep", "1").expect(0)
         _, later_salt = post_signed(box.port, token, "second")
         box.run("backup", box.root / "seal").expect(0)
@@ -142,7 +143,7 @@ class TestEditedEvents:
 def test_edited_nodes_are_passed_over_for_one_with_the_signed_events(cluster, box):
     flags = ("--to", cluster.url, "--token-file", cluster.admin_token_file)
     _, salt = post_signed(cluster.port, cluster.admin_token, "first")
-    box.run("backup", box.root / "good", *flags).expect(0)
+    box.run("backup", undated(box.root / "good"), *flags).expect(0)
     end = json.loads((box.root / "good/backup").read_text())["last_index"]
     until(
         lambda: all(node.get("archived_through", 0) >= end for node in cluster.view().values()),
@@ -158,5 +159,5 @@ def test_edited_nodes_are_passed_over_for_one_with_the_signed_events(cluster, bo
     cluster.until_equal()
     cluster.make_leader(3)
     for name in ("good", "first"):
-        box.run("backup", box.root / name, "--verify", *flags).expect(0)
+        box.run("backup", undated(box.root / name), "--verify", *flags).expect(0)
         assert holding(box.root / name, salt)

@@ -7,6 +7,7 @@ import os
 import subprocess
 
 import pytest
+from support.dated_backups import undated
 from support.harness import socket_count, until
 from support.lines import LinedCluster
 from support.program import daybook
@@ -31,7 +32,7 @@ def fill(cluster, prefix, byte_count):
 
 def start_backup(cluster, name, *flags, to="a"):
     path = cluster.directory / name
-    return path, cluster.spawn("backup", path, "--json", *flags, to=to)
+    return path, cluster.spawn("backup", undated(path), "--json", *flags, to=to)
 
 
 def finish(path, backup):

@@ -6,7 +6,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from support.dated_backups import clock_after, dated, night, post_event, recorded
+from support.dated_backups import clock_after, dated, night, post_event, recorded, undated
 from support.files import leave_free, small_disk
 
 KIB = 1024
@@ -89,7 +89,7 @@ def test_a_backup_on_the_servers_disk_spares_its_watermark(box, disk, flags):
         # These compress so well that the estimate for the others is too low.
         for _ in range(10):
             post_event(box, notes=["a" * 20_000])
-        box.run("backup", backup, *flags).expect(0)
+        box.run("backup", backup if flags else undated(backup), *flags).expect(0)
         post_noise(box, 70)
         box.run("backup", box.fresh("archived")).expect(0)
         for spare in (200, 550):

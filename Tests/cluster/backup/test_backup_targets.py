@@ -10,7 +10,7 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from support.dated_backups import clock_after, dated, night
+from support.dated_backups import clock_after, dated, night, undated
 from support.harness import BINARY, ROOT, require
 from support.preload import build_library
 
@@ -120,9 +120,9 @@ class TestUnusualTargets:
         single, nightly = box.fresh("single"), box.fresh("nightly")
         add_system_files(single)
         add_system_files(nightly)
-        box.run("backup", single).expect(0)
+        box.run("backup", undated(single)).expect(0)
         (single / "notes.txt").write_text("mine")
-        box.run("backup", single, "--verify").expect(0, "verified: no file is damaged")
+        box.run("backup", undated(single), "--verify").expect(0, "verified: no file is damaged")
         assert (single / "notes.txt").exists() and (single / ".DS_Store").exists()
         night(box, nightly, "1").expect(0)
         add_system_files(dated(nightly)[0])
@@ -181,7 +181,7 @@ class TestCopies:
         assert list(scratch.iterdir()) == []
 
     def test_doctor_reports_a_failed_off_site_copy_until_a_run_succeeds(self, box, nightly):
-        for directory, flags in ((nightly, ("--keep", "14")), (box.fresh("single"), ())):
+        for directory, flags in ((nightly, ("--keep", "14")), (undated(box.fresh("single")), ())):
             box.run("backup", directory, *flags, "--pipe", "false").expect(4)
             (finding,) = box.run("doctor", directory, "--to", "none", "--json").expect(1).json["findings"]
             assert "backup-failed" in finding.values() and "--pipe" in finding["problem"], str(finding)
@@ -211,14 +211,16 @@ class TestWrongClocks:
 
 
 class TestMixedDirectories:
-    def test_a_run_without_keep_is_refused_among_dated_backups(self, box, nightly):
+    def test_a_run_without_keep_is_refused_among_dated_backups_of_an_earlier_release(self, box, nightly):
+        marker = dated(nightly)[-1] / "backup"
+        marker.write_text(marker.read_text().replace(',"keep":"14"', ""))
         box.run("backup", nightly).expect(4, "holds dated backups")
         assert list(nightly.glob("*.segment")) == []
         night(box, nightly).expect(0)
 
     def test_doctor_separates_the_two_kinds_of_backups(self, box, nightly):
         mixed = box.fresh("mixed")
-        box.run("backup", mixed).expect(0)
+        box.run("backup", undated(mixed)).expect(0)
         shutil.copytree(dated(nightly)[-1], mixed / dated(nightly)[-1].name)
         report = box.run("doctor", mixed, "--to", "none", "--json").expect(1).json
         (finding,) = report["findings"]

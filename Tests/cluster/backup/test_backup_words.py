@@ -1,4 +1,4 @@
-"""`backup list` and `backup status` make no backup at a terminal. In a script they do, as released."""
+"""`backup list` and `backup status` never make a backup."""
 
 import os
 import pty
@@ -31,21 +31,19 @@ def folder(scratch):
 
 class TestBackupWords:
     @WORDS
-    def test_a_terminal_is_told_how_to_name_such_a_directory(self, server, folder, word):
-        assert f"./{word}" in at_terminal(server, folder, "backup", word)
-        assert (list(folder.iterdir()), destinations(server)) == ([], [])
-
-    @WORDS
-    def test_a_terminal_shows_the_destinations(self, server, scratch, folder, word):
+    def test_a_terminal_and_a_script_get_the_destinations(self, server, scratch, folder, word):
         server.run("backup", scratch / "nightly")
         assert str(scratch / "nightly") in at_terminal(server, folder, "backup", word)
+        assert str(scratch / "nightly") in server.run("backup", word, cwd=folder).stdout
         assert (list(folder.iterdir()), len(destinations(server))) == ([], 1)
 
-    @WORDS
-    def test_a_script_gets_its_backup_and_a_warning(self, server, folder, word):
-        warnings = server.run("backup", word, cwd=folder).stderr
-        assert "warning" in warnings and f"./{word}" in warnings
-        server.offline("verify", folder / word)
+    def test_a_directory_is_listed_without_a_server_and_a_lost_marker_is_an_error(self, server, scratch):
+        paths = sorted((scratch / "nightly").glob("2*Z"))
+        rows = server.offline("backup", "list", scratch / "nightly", "--json").rows
+        assert [row["path"] for row in rows] == [str(path) for path in paths] != []
+        (paths[0] / "backup").unlink()
+        assert str(paths[0]) in server.offline("backup", "list", scratch / "nightly", code=1).stderr
+        server.offline("backup", "list", scratch / "absent", code=4)
 
     @pytest.mark.parametrize("name", ["./list", "show"])
     def test_a_path_or_another_word_is_a_directory_at_a_terminal_too(self, server, folder, name):

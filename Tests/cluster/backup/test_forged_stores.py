@@ -10,6 +10,7 @@ from collections import Counter
 import pytest
 from support import store_mutants
 from support.amounts import ROUND
+from support.dated_backups import undated
 from support.forged_store import AUDIT, COMPACTED, ERASED, ForgedStore
 from support.harness import until
 from support.known_forgeries import Signer
@@ -62,7 +63,7 @@ class Stores:
             return response.status == 200 and int(response.body.split(b"\n")[1]) >= end
 
         until(is_signed, 120, "a checkpoint has all events")
-        self.box.run("backup", path, "--verify").expect(0)
+        self.box.run("backup", undated(path), "--verify").expect(0)
 
     @functools.cached_property
     def signed_node(self):

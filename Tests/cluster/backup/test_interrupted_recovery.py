@@ -1,6 +1,7 @@
 """No step of `daybook recover` puts an older revision in place of a newer one."""
 
 import pytest
+from support.dated_backups import undated
 from support.interrupted_posts import run_with_relay
 from support.wire import event
 
@@ -12,7 +13,7 @@ def server(start_cluster):
     """Restored from a backup that has only the first revision of `known`."""
     server = start_cluster(serve=True, token_flags=("--application", "planox2"))
     post(server, "known", "first")
-    server.run("backup", server.directory / "backup")
+    server.run("backup", undated(server.directory / "backup"))
     for name in ("known", "new"):
         post(server, name, "second")
         post(server, name, "third")
@@ -65,7 +66,7 @@ def test_a_start_that_is_repeated_after_the_comparison_gets_its_stop(server):
 
 def test_a_return_to_earlier_content_is_recovered_once(server):
     server.run("recover", server.data())
-    server.run("backup", server.directory / "later")
+    server.run("backup", undated(server.directory / "later"))
     post(server, "known", "first", expected_revision=3)
     server.stop()
     server.offline("restore", server.directory / "later", "--data", server.data(), "--replace", "--keep-tokens")

@@ -14,6 +14,7 @@ from types import SimpleNamespace
 import pytest
 from support import sink_payloads
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.harness import BINARY, until
 from support.program import with_variables
 from support.restoring import restore
@@ -130,7 +131,7 @@ def imported(server):
 def back_up(server):
     """Replaces the backup, which may be that of an earlier log."""
     shutil.rmtree(server.directory / "backup", ignore_errors=True)
-    server.run("backup", server.directory / "backup")
+    server.run("backup", undated(server.directory / "backup"))
 
 
 @pytest.fixture(scope="class")

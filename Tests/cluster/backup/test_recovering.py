@@ -7,6 +7,7 @@ import shlex
 import pytest
 from support.amounts import ROUND
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.harness import until
 from support.ports import allocate
 from support.receivers import Receiver
@@ -22,7 +23,7 @@ def server(start_cluster):
 
 
 def back_up(server):
-    server.run("backup", server.directory / "backup")
+    server.run("backup", undated(server.directory / "backup"))
 
 
 def replace_unseen(server):

@@ -6,6 +6,7 @@ import shutil
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.harness import until
 from support.load import Load
 from support.ports import allocate
@@ -133,7 +134,7 @@ def test_erased_ids_are_closed_while_clients_post(server):
     assert all(receipt.get("erased") for receipt in server.append([event(name) for name in names], server.token))
     assert not any(row.get("unique_id") in names for row in server.replay())
     server.restart()
-    server.run("backup", server.directory / "after", "--verify")
+    server.run("backup", undated(server.directory / "after"), "--verify")
     assert post(server, names[-1])["erased"]
 
 

@@ -6,6 +6,7 @@ import shutil
 
 import pytest
 from support.accident_site import SERVICE_USER, TARGET_URL, printed_commands
+from support.dated_backups import undated
 from support.harness import BINARY, until
 from support.program import daybook
 from support.wire import event
@@ -24,7 +25,7 @@ def stopped(start_cluster, backup):
     server = start_cluster(serve=True, flags=("--sink-allow", "127.0.0.1"))
     server.run("target", "create", "ops", "--kind", "json", input=TARGET_URL)
     server.append([event("old")])
-    server.run("backup", backup)
+    server.run("backup", undated(backup))
     server.append([event("new")])
     server.stop()
     return server

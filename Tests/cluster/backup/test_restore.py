@@ -12,6 +12,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.cluster import FULL_TOKEN, SMALL_SEGMENTS
+from support.dated_backups import undated
 from support.harness import is_ready, until
 from support.offline import read_log
 from support.ports import allocate
@@ -122,9 +123,9 @@ def old(tmp_path_factory):
             return lines if lines[1:2] == [size] else None
 
         checkpoint = until(signed, 60, "all events are signed")
-        client.run("backup", folder / "backup")
+        client.run("backup", undated(folder / "backup"))
         client.append("later")
-        client.run("backup", folder / "newer")
+        client.run("backup", undated(folder / "newer"))
     return SimpleNamespace(
         backup=folder / "backup", newer=folder / "newer", checkpoint=checkpoint, lease=page["lease"]
     )
@@ -284,7 +285,7 @@ def test_the_checklist_counts_events_that_go_back_to_a_compacted_revision(scratc
         client.append("lost", notes=["revision 2"])
         client.run("compact", "--wait")
         client.append("plain", "early", notes=["after the compaction"])
-        client.run("backup", backup)
+        client.run("backup", undated(backup))
     said = run("restore", backup, "--data", scratch / "revised-part", "--until", len(rows))
     assert f"The content of 1 event before sequence {len(rows)}, the first at {first}:" in said, said
     said = run("restore", backup, "--data", scratch / "revised-more", "--until", len(rows) + 1)

@@ -7,6 +7,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from support.dated_backups import undated
 from support.files import flip, leave_free, small_disk
 from support.program import daybook
 from support.stored_files import plain_bytes
@@ -30,7 +31,7 @@ def stopped(start_cluster):
     server = start_cluster(serve=True, flags=("--segment-bytes", "131072", "--uncompressed-segments", "all"))
     for number in range(100):
         server.append([event(f"e{number}", notes=[os.urandom(5_000).hex() + "a" * 10_000])])
-    server.run("backup", server.directory / "backup")
+    server.run("backup", undated(server.directory / "backup"))
     for name in ("damaged", "last"):
         server.append([event(name)])
     server.stop()

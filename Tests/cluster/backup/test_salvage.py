@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from support.cluster import TIMEOUT, Cluster
+from support.dated_backups import undated
 from support.harness import until
 from support.program import daybook
 from support.stored_files import holding, is_compressed, plain_bytes
@@ -54,7 +55,7 @@ def original(tmp_path_factory):
         server.run("hold", "add", "e1", "--reason", "a case")
         server.run("erase", "e9", "--reason", "asked for", "--wait")
         post(server, range(900, 1_200))
-        server.run("backup", root / "backup")
+        server.run("backup", undated(root / "backup"))
         rows = {"backup": readable(server)}
         for note in ("third", "fourth", "fifth"):
             post(server, range(1_170, 1_230), note)
@@ -145,7 +146,7 @@ def assert_works(server, rows, lost):
     server.run("erase", kept[-1]["unique_id"], "--reason", "asked for", "--wait")
     server.run("compact", "--wait")
     server.restart()
-    server.run("backup", server.directory / "again")
+    server.run("backup", undated(server.directory / "again"))
     daybook("verify", server.directory / "again")
     assert not holding(server.directory / "again", b"a secret")
 
@@ -255,7 +256,7 @@ def test_holds_and_voided_tokens_outlast_an_expiry_and_an_earlier_restore(start_
     start_from(first)
     post(server, range(300, 340))
     rows = [row for row in readable(server) if pattern != "0*.segment" or row["unique_id"] != "e1"]
-    server.run("backup", tmp_path / "backup")
+    server.run("backup", undated(tmp_path / "backup"))
     server.stop()
     shutil.rmtree(server.data())
     for path in sorted((tmp_path / "backup").glob(pattern))[: 1 if pattern == "0*.segment" else None]:

@@ -4,6 +4,7 @@ import contextlib
 import re
 
 import pytest
+from support.dated_backups import undated
 from support.harness import until
 from support.sandbox import SERVE_FLAGS, Sandbox, expect_no_crash
 from support.wire import event, json_lines
@@ -158,7 +159,7 @@ def serving(box):
         box.run("append", root / "events.ndjson").expect(0)
         # A backup has the log's key once there is a checkpoint.
         until(
-            lambda: box.run("backup", root / "backup").expect(0) and (root / "backup/log.vkey").exists(),
+            lambda: box.run("backup", undated(root / "backup")).expect(0) and (root / "backup/log.vkey").exists(),
             120,
             "a signed backup",
             pause=0.2,

@@ -18,6 +18,7 @@ import tarfile
 
 import pytest
 from support import mutations
+from support.dated_backups import undated
 from support.harness import until
 from support.sandbox import SERVE_FLAGS, Sandbox, expect_no_crash
 from support.stored_files import contents, plain_bytes
@@ -52,14 +53,14 @@ class Store:
         with box.serving(self.fork):
             for number in range(9):
                 self.post([event(f"fork-{number}")])
-            box.run("backup", self.fork_backup).expect(0)
+            box.run("backup", undated(self.fork_backup)).expect(0)
             self.post([event("fork-tail")])
         with box.serving(self.data):
             self.post([event(f"main-{number}") for number in range(20)])
             self.proof = self.signed_proof(25)
             box.run("export", "-o", box.root / "export.tar").expect(0)
             self.key = self.get("/tlog/vkey").decode().strip()
-            box.run("backup", self.backup).expect(0)
+            box.run("backup", undated(self.backup)).expect(0)
             self.post([event("run-1", notes=["in the tail"])])
         with tarfile.open(box.root / "export.tar") as archive:
             self.export = {member.name: archive.extractfile(member).read() for member in archive}

@@ -7,6 +7,7 @@ import re
 import threading
 
 import pytest
+from support.dated_backups import undated
 from support.sandbox import expect_no_crash
 from support.wire import ask, event, json_lines
 
@@ -131,7 +132,7 @@ def run(box):
         events = [event("run"), event("run", stop_time="2026-11-24T04:00:00Z"), event("other")]
         (box.root / "events.ndjson").write_bytes(json_lines(events))
         box.run("append", box.root / "events.ndjson").expect(0)
-        box.run("backup", box.root / "backup").expect(0)
+        box.run("backup", undated(box.root / "backup")).expect(0)
 
         def run_command(command, respond):
             stub.respond, stub.requests = respond, 0

@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from support.dated_backups import undated
 from support.files import flip
 from support.harness import until
 from support.program import daybook
@@ -44,7 +45,7 @@ def advices(server, starts):
 def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
     stopped.start()
     stopped.until_ready()
-    stopped.run("backup", tmp_path / "backup")
+    stopped.run("backup", undated(tmp_path / "backup"))
     stopped.append([event("after-the-backup")])
     stopped.stop()
     assert "is a backup" in daybook("serve", "--data", tmp_path / "backup", "--listen", "127.0.0.1:0", code=4).output
@@ -108,7 +109,7 @@ def test_a_running_server_without_a_state_table_is_not_told_to_stop(stopped, tmp
         flip(path, 100)
     for said in advices(stopped, starts=True):
         assert "Do not stop Daybook" in said and "daybook backup BACKUP" in said
-    stopped.run("backup", tmp_path / "backup")
+    stopped.run("backup", undated(tmp_path / "backup"))
     stopped.restart()
     daybook("verify", stopped.data())
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from support.amounts import scaled
 from support.cluster import Cluster
+from support.dated_backups import undated
 from support.files import SCALED_SEGMENTS, fill, flip, segments, small_disk
 from support.harness import ROOT, until
 from support.offline import snapshot
@@ -191,7 +192,7 @@ def test_a_directory_on_which_no_node_can_start_is_not_called_well(cluster, scra
 @pytest.mark.cluster(nodes=1)
 def test_a_log_that_was_never_compacted_needs_no_state_table_but_every_segment(cluster, scratch):
     cluster.append([event("first")])
-    cluster.run("backup", scratch / "backup")
+    cluster.run("backup", undated(scratch / "backup"))
     cluster.stop(1)
     gap = shutil.copytree(cluster.data(), scratch / "gap")
     gap.chmod(0o700)

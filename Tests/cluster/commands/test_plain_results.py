@@ -5,6 +5,7 @@ import json
 import tarfile
 
 import pytest
+from support.dated_backups import undated
 from support.screen import run_on_terminal
 from support.wire import event, json_lines
 
@@ -70,7 +71,7 @@ class TestWords:
         path = box.root / "march.tar"
         box.run("export", *MARCH, "-o", path).expect(0)
         box.run("verify", path).expect(2, "curl -H")
-        box.run("backup", box.root / "backup").expect(0)
+        box.run("backup", undated(box.root / "backup")).expect(0)
         words = ("verify", path, "--key", (box.root / "backup/log.vkey").read_text().strip())
         box.run(*words).expect(0, "2 events proven from sequence")
         shown = run_on_terminal(box, *words).expect(0, "The file has 2 events, unchanged")

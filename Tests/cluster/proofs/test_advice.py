@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.forged_export import pack, tar_entry
 from support.harness import until
 from support.program import daybook
@@ -71,7 +72,7 @@ class TestVerify:
         server, backup = start_cluster(serve=True, flags=SERVE_FLAGS), scratch / "backup"
         add_lagging_readers(server)
         until(
-            lambda: server.run("backup", backup) and (backup / "checkpoint").exists(),
+            lambda: server.run("backup", undated(backup)) and (backup / "checkpoint").exists(),
             TIMEOUT,
             "a backup has a checkpoint",
             0.5,

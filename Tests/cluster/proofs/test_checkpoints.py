@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from support.cluster import FULL_TOKEN, GATEWAY, SMALL_SEGMENTS
+from support.dated_backups import undated
 from support.harness import until
 from support.lines import LinedCluster
 from support.program import daybook
@@ -150,7 +151,7 @@ class TestKeys:
 def test_a_backup_is_made_with_a_warning_while_every_node_with_the_key_is_down(cluster, scratch):
     old, new = scratch / "old-backup", scratch / "new-backup"
     sign_more(cluster)
-    cluster.run("backup", old)
+    cluster.run("backup", undated(old))
     checkpoint = (old / "checkpoint").read_bytes()
     for node in (2, 3):
         (cluster.data(node) / "tlog-key").unlink()
@@ -160,7 +161,7 @@ def test_a_backup_is_made_with_a_warning_while_every_node_with_the_key_is_down(c
     until(lambda: cluster.post("without-key").status == 200, 60, "an event is recorded")
     assert ask(cluster.port, "GET", "/tlog/checkpoint").status == 503
     for path in (old, new):
-        assert "no signed checkpoint" in cluster.run("backup", path).stderr
+        assert "no signed checkpoint" in cluster.run("backup", undated(path)).stderr
         daybook("verify", path)
         assert holding(path, b"without-key")
     assert (old / "checkpoint").read_bytes() == checkpoint
@@ -182,7 +183,7 @@ class TestStalledSigning:
         return server
 
     def test_a_backup_says_that_it_has_no_checkpoint(self, stalled, scratch):
-        assert "no signed checkpoint" in stalled.run("backup", scratch / "backup").stderr
+        assert "no signed checkpoint" in stalled.run("backup", undated(scratch / "backup")).stderr
 
     def test_stalled_signing_shows_in_the_metrics_and_in_doctor(self, stalled):
         until_metric(stalled, 'daybook_node_signing_stalled{node="1"} 1')

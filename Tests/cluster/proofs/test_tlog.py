@@ -11,6 +11,7 @@ import tarfile
 
 import pytest
 from support.cluster import SMALL_SEGMENTS
+from support.dated_backups import undated
 from support.harness import until
 from support.program import daybook
 from support.signed_log import Log, remove_some
@@ -199,7 +200,7 @@ class TestTree:
         # After the last compaction, so that some segments are as they were written.
         log.post(range(8, 20))
         log.until_signed()
-        cluster.run("backup", log.folder / "backup")
+        cluster.run("backup", undated(log.folder / "backup"))
         cluster.until_equal()
         for path in (log.folder / "backup", *(cluster.data(node) for node in cluster.founders)):
             assert "are those that daybook/" in verify_files(log, path), path

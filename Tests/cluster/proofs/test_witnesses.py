@@ -7,6 +7,7 @@ import tarfile
 
 import pytest
 from support.cluster import FULL_TOKEN, GATEWAY, SMALL_SEGMENTS
+from support.dated_backups import undated
 from support.harness import is_ready, until
 from support.program import daybook
 from support.tar_exports import both_verdicts
@@ -97,7 +98,7 @@ class TestCosignatures:
 
     def test_the_checkpoint_of_a_backup_has_the_cosignature(self, cluster, log, scratch):
         log.record()
-        cluster.run("backup", scratch / "backup")
+        cluster.run("backup", undated(scratch / "backup"))
         assert COSIGNATURE in (scratch / "backup" / "checkpoint").read_text(encoding="utf-8")
         daybook("verify", scratch / "backup", "--key", log.key, "--witness", log.witness.key)
 

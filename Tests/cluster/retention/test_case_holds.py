@@ -4,6 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.expiry import event_ids, events, expire, expiring, record
 from support.harness import until
 
@@ -164,7 +165,7 @@ def test_a_hold_is_in_force_after_a_restore(cluster):
     record(cluster, "held", script_name="Payroll")
     record(cluster, "free")
     backup = str(cluster.directory / "backup")
-    cluster.run("backup", backup)
+    cluster.run("backup", undated(backup))
     cluster.kill()
     cluster.data().rename(cluster.directory / "lost")
     cluster.advance(31)

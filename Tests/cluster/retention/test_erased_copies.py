@@ -7,6 +7,7 @@ from urllib.parse import quote
 
 import pytest
 from support.cluster import GATEWAY
+from support.dated_backups import undated
 from support.files import holds_text
 from support.harness import until
 from support.signed_backups import FREQUENT_CHECKPOINTS
@@ -42,7 +43,7 @@ def check_gone(cluster, text, scratch):
     for member in (1, 2, 3, GATEWAY):
         assert text not in cluster.log(member), f"the log of {member} does not have {text}"
     backup = tempfile.mkdtemp(dir=scratch)
-    cluster.run("backup", backup)
+    cluster.run("backup", undated(backup))
     assert not holds_text(backup, text), f"a new backup does not have {text}"
     cluster.offline("verify", backup)
 

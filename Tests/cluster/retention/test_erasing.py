@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.amounts import scaled
+from support.dated_backups import undated
 from support.harness import until
 from support.load import Load
 from support.operations import history
@@ -53,7 +54,7 @@ def busy(cluster, scratch):
     pids = [cluster.pid(node) for node in NODES]
     with (
         Load(cluster.port, cluster.token, "client", clients=1) as load,
-        cluster.spawn("backup", scratch / "kept") as backup,
+        cluster.spawn("backup", undated(scratch / "kept")) as backup,
     ):
         yield SimpleNamespace(count=count, pids=pids, load=load, backup=backup)
 

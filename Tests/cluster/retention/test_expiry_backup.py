@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from support import forged_expiry
+from support.dated_backups import undated
 from support.expiry import event_ids, expire, expiring, file_sizes, record, record_singly
 from support.forged_expiry import forge
 from support.harness import ROOT, until
@@ -113,11 +114,11 @@ def honest(cluster, root):
 def check_restored(restored, ids):
     assert event_ids(restored) == ids
     assert record(restored, f"{OLD.decode()}7")[0]["revision"] == 1
-    restored.run("backup", f"{restored.directory}/backup", "--verify")
+    restored.run("backup", undated(f"{restored.directory}/backup"), "--verify")
     restored.advance(40)
     expire(restored, 30)
     assert event_ids(restored) == [HELD]
-    restored.run("backup", f"{restored.directory}/backup", "--verify")
+    restored.run("backup", undated(f"{restored.directory}/backup"), "--verify")
     read_segments(restored.directory / "backup")
 
 
@@ -127,7 +128,7 @@ class TestBackupsAfterExpiry:
         """An expiry between a backup's SEAL and its copy enters it with a signed record."""
         during = story.copy("before")
         with proxy(cluster, lambda: expire(cluster, 30)) as address:
-            cluster.run("backup", str(during), "--to", address)
+            cluster.run("backup", undated(during), "--to", address)
         assert holding(during, OLD) == []
         verdict = story.verify(during).stdout
         assert " expired\n" in verdict and "the expiry of" not in verdict, verdict
@@ -225,7 +226,7 @@ class TestBackupsAfterExpiry:
         forge(cluster.files(), edit, compaction)
         cluster.start_all()
         good = story.copy("before")
-        assert "no node has events that agree" in cluster.run("backup", str(good), code=1).output
+        assert "no node has events that agree" in cluster.run("backup", undated(good), code=1).output
         assert contents(good) == contents(root / "before")
 
 

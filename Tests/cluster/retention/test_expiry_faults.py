@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.expiry import APPLICATION, event_ids, events, expire, expiring, record
 from support.retention_runs import confirm
 from support.signed_backups import FREQUENT_CHECKPOINTS, back_up, proxy
@@ -64,7 +65,7 @@ def test_a_first_backup_that_an_expiry_overtakes_gets_its_record(cluster):
     back_up(cluster, "other")
     backup = cluster.directory / "backup"
     with proxy(cluster, lambda: expire(cluster, 30)) as address:
-        cluster.run("backup", str(backup), "--to", address)
+        cluster.run("backup", undated(backup), "--to", address)
     assert holding(backup, b"old-") == []
     key = (backup / "log.vkey").read_text().strip()
     verdict = cluster.offline("verify", str(backup), "--key", key).stdout

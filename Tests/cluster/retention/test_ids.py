@@ -6,6 +6,7 @@ import re
 import subprocess
 from urllib.parse import quote
 
+from support.dated_backups import undated
 from support.harness import until
 from support.restoring import restore
 from support.wire import event
@@ -127,7 +128,7 @@ def test_a_hold_protects_the_records_about_its_id_from_before_a_restore(server, 
     server.run("hold", "add", "kept", "--reason", "case 4")
     server.ask("GET", "/v1/export?unique_id=kept&search.term=hilde")
     for generation in ("first", "second"):
-        server.run("backup", scratch / generation)
+        server.run("backup", undated(scratch / generation))
         restore(server, scratch / generation)
     server.run("erase", "--search", "hilde", "--at-most", "1", "--reason", "asked", code=None)
     assert "hilde" in server.run("replay", "--resource", "administration").stdout

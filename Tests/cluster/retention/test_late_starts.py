@@ -1,6 +1,7 @@
 """A start that arrives after its stop hides the result from no reader, and no policy parts the two."""
 
 import pytest
+from support.dated_backups import undated
 from support.expiry import APPLICATION, expiring, record
 from support.operations import history
 from support.restoring import restore
@@ -72,7 +73,7 @@ class TestLateStarts:
         check_readers(cluster)
 
     def test_a_restore_rebuilds_the_marks_from_stubs(self, cluster, scratch):
-        cluster.run("backup", scratch / "backup")
+        cluster.run("backup", undated(scratch / "backup"))
         cluster.offline("verify", scratch / "backup")
         restore(cluster, scratch / "backup")
         check_readers(cluster)

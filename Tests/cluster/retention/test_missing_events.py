@@ -3,6 +3,7 @@
 from datetime import datetime, timedelta
 
 import pytest
+from support.dated_backups import undated
 from support.expiry import APPLICATION, events, expire, expiring, record
 from support.signed_backups import FREQUENT_CHECKPOINTS, back_up, proxy
 
@@ -144,7 +145,7 @@ def test_an_erasure_during_a_backup_leaves_the_compacted_events_proven(cluster):
     erase = ("erase", "r1", "--reason", "request 12")
     with proxy(cluster, lambda: cluster.run(*erase, "--wait")) as address:
         cluster.run(*erase)
-        cluster.run("backup", cluster.directory / "overtaken", "--to", address)
+        cluster.run("backup", undated(cluster.directory / "overtaken"), "--to", address)
     key = (cluster.directory / "signed/log.vkey").read_text().strip()
     verdict = cluster.offline("verify", cluster.directory / "overtaken", "--key", key).stdout
     assert "with a signed record: 2 compacted" in verdict and "no record" not in verdict

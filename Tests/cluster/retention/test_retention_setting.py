@@ -5,6 +5,7 @@ import json
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.expiry import event_ids, expire, expiring, record, record_singly
 from support.fake_clock import DAY
 from support.harness import until
@@ -208,7 +209,7 @@ def test_a_restored_setting_is_suspended_until_it_is_confirmed(cluster):
     confirm(cluster, "--policy", "expire:30")
     record(cluster, "a")
     backup = str(cluster.directory / "backup")
-    cluster.run("backup", backup)
+    cluster.run("backup", undated(backup))
     cluster.kill()
     cluster.data().rename(cluster.directory / "lost")
     cluster.advance(100)

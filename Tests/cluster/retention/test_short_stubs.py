@@ -1,6 +1,7 @@
 """Compacted segments store no whole content digest, and still recognise every repeat."""
 
 import pytest
+from support.dated_backups import undated
 from support.expiry import expiring, record
 from support.forged_store import AUDIT, COMPACTED, SALT, ForgedStore
 from support.restoring import restore
@@ -26,7 +27,7 @@ def test_repeats_get_their_first_receipts_also_from_a_rebuilt_index(cluster, scr
         cluster.run("compact", "--policy", policy, "--wait")
         assert post_runs(cluster, SAME_NOTES) == first
         backup = scratch / f"backup-{kept}"
-        cluster.run("backup", backup)
+        cluster.run("backup", undated(backup))
         store = ForgedStore(backup)
         assert [event.stored[SALT - 32 : SALT] for event in store.events(AUDIT)] == [bytes(32)] * kept
         assert [event.stored[5] for event in store.events(COMPACTED)] == [SHORT_STUB] * (6 - kept)

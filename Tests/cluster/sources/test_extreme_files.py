@@ -9,6 +9,7 @@ import subprocess
 import tarfile
 
 import pytest
+from support.dated_backups import undated
 from support.harness import until
 from support.program import daybook
 from support.sandbox import Result, Sandbox
@@ -164,7 +165,7 @@ class TestGrownFiles:
         with box.serving(box.root / "data"):
             append(box, json_lines([event("one", application="planox2")])).expect(0)
             until(lambda: get(box, "/tlog/checkpoint").status == 200, 120, "a checkpoint")
-            box.run("backup", box.fresh("small")).expect(0)
+            box.run("backup", undated(box.fresh("small"))).expect(0)
             segment = min((box.root / "small").glob("*.segment")).name
             for name in sorted(path.name for path in (box.root / "small").iterdir()):
                 if name == "lock" or (name.endswith(".segment") and name != segment):

@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.expiry import APPLICATION, expire, expiring, record
 from support.harness import until
 from support.stored_files import flip_stored, holding
@@ -129,7 +130,7 @@ def test_no_column_file_holds_erased_or_expired_content_and_a_backup_has_none(cl
     assert after[0][0]["count"] == before[0][0]["count"] - 1
     until_columns(cluster)
     assert answers(cluster) == after
-    cluster.run("backup", cluster.directory / "backup")
+    cluster.run("backup", undated(cluster.directory / "backup"))
     assert list((cluster.directory / "backup").rglob("*.columns")) == []
     cluster.advance(10)
     expire(cluster, 5)

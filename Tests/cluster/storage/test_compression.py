@@ -2,6 +2,7 @@
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.expiry import event_ids, expiring, record, record_singly
 from support.harness import until
 from support.offline import read_log
@@ -96,12 +97,12 @@ class TestCompressedSegments:
 
     def test_a_backup_is_compressed_and_verify_replaces_a_damaged_table(self, cluster, scratch):
         backup = scratch / "backup"
-        cluster.run("backup", backup)
+        cluster.run("backup", undated(backup))
         paths = large_segments(backup)
         assert [is_compressed(path) for path in paths] == [True] * 10
         flip_stored(paths[1], TABLE_OFFSET)
         assert damaged_files(cluster, backup, 1) == [paths[1].name]
-        assert cluster.run("backup", backup, "--verify", "--json").json["repaired"] == [paths[1].name]
+        assert cluster.run("backup", undated(backup), "--verify", "--json").json["repaired"] == [paths[1].name]
 
     def test_erased_bytes_leave_the_compressed_files_of_nodes_and_backup(self, cluster, scratch):
         backup = scratch / "backup"
@@ -111,7 +112,7 @@ class TestCompressedSegments:
         assert SECRET not in large_segments(backup)[0].read_bytes()
         cluster.run("erase", "erased", "--reason", "request", "--wait")
         cluster.until_settled()
-        cluster.run("backup", backup)
+        cluster.run("backup", undated(backup))
         until(
             lambda: not any(holding(path, SECRET) for path in directories), TIMEOUT, "the text is gone", 0.2
         )

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.files import flip, segments
 from support.harness import until
 from support.screen import compact_at_terminal
@@ -68,7 +69,7 @@ def test_an_expiry_passes_over_it_and_says_so(cluster):
     done = json.loads(cluster.run("compact", "--policy", "expire:30", "--wait", "--json", code=1).stdout)
     assert done["state"] == "completed" and "damaged" in done["because"]
     assert COUNT * 0.7 < done["events_expired"] < COUNT
-    assert name in cluster.run("backup", cluster.directory / "backup", code=1).output
+    assert name in cluster.run("backup", undated(cluster.directory / "backup"), code=1).output
     findings = cluster.run("doctor", code=1).output
     assert "drop-damaged" in findings and "altered" not in findings
     assert "skip damaged segments" in cluster.run("status", code=None).output
@@ -112,7 +113,7 @@ def test_only_unreadable_entries_go_and_the_store_is_whole_again(cluster, place,
     receipts = cluster.append(event(name, application="planox2") for name in list(before)[::50])
     until_signed(cluster, max(receipt["sequence"] for receipt in receipts) + 1)
     backup, key = cluster.directory / "backup", cluster.ask("GET", "/tlog/vkey").body.decode().strip()
-    cluster.run("backup", backup)
+    cluster.run("backup", undated(backup))
     verdict = cluster.offline("verify", backup, "--key", key, "--strict").output
     assert f"{done['events_expired']} drop-damaged" in verdict or not done["events_expired"]
     cluster.run("export", "--complete", "-o", cluster.directory / "all.tar")
@@ -213,7 +214,7 @@ def test_a_baseline_that_failed_on_damage_goes_on_after_the_repair(start_cluster
 def test_an_erasure_that_failed_on_damage_goes_on_after_the_repair(start_cluster):
     server = start_cluster(serve=True, flags=PLAIN_FLAGS)
     fill_segments(server, 3)
-    server.run("backup", server.directory / "backup")
+    server.run("backup", undated(server.directory / "backup"))
     damage(server, 1, "end")
     server.run("erase", "e1-0", "--reason", "r")
     until(lambda: "given up" in server.log(), TIMEOUT, "the erasure fails")

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 from support.cluster import TIMEOUT
+from support.dated_backups import undated
 from support.files import flip
 from support.harness import BINARY
 from support.serve_hosts import ServeHosts
@@ -20,7 +21,7 @@ KEPT = EARLY - {"early-0"} | {"late"}
 def back_up_and_rewrite(cluster, *flags):
     """Returns the backup. An erasure then rewrites the segment with the early events."""
     cluster.append(event(name, application="planox2") for name in sorted(EARLY))
-    cluster.run("backup", cluster.directory / "backup", *flags)
+    cluster.run("backup", undated(cluster.directory / "backup"), *flags)
     cluster.append([event("late", application="planox2")])
     cluster.run("erase", "early-0", "--reason", "asked for", "--wait")
     return cluster.directory / "backup"

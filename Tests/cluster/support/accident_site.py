@@ -13,6 +13,7 @@ from typing import Any
 
 from support import bad_blocks
 from support.cluster import SMALL_SEGMENTS, Cluster
+from support.dated_backups import undated
 from support.harness import BINARY, until
 from support.program import Done, Word, daybook
 from support.stored_files import COMPRESSION_MARK
@@ -41,7 +42,7 @@ class Site:
         for name in ERASED:
             cluster.run("erase", name, "--reason", "asked for", "--wait")
         self.fill("middle", 60)
-        cluster.run("backup", self.backup)
+        cluster.run("backup", undated(self.backup))
         self.backed_up = self.events()
         self.fill("late", 12)
         self.stored = self.events()

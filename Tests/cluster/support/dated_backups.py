@@ -1,6 +1,7 @@
 """Dated backups of a sandbox's server."""
 
 import os
+from pathlib import Path
 
 from support.fake_clock import faketime_library
 from support.wire import CREATE, event, post
@@ -8,6 +9,15 @@ from support.wire import CREATE, event, post
 
 def dated(directory):
     return sorted(directory.glob("2*Z"))
+
+
+def undated(directory: Path | str) -> Path:
+    """Makes `backup` keep a single backup with its files directly in the directory, as earlier releases began one."""
+    path = Path(directory)
+    if not (path / "backup").exists():
+        path.mkdir(mode=0o700, parents=True, exist_ok=True)
+        (path / "backup.new").touch(mode=0o600)
+    return path
 
 
 def post_event(box, **members):

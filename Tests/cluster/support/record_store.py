@@ -9,6 +9,7 @@ from pathlib import Path
 
 from support import outputs, sink_payloads
 from support.cluster import TIMEOUT, Cluster
+from support.dated_backups import undated
 from support.harness import FILES, until
 from support.mock_provider import MockProvider
 from support.ports import allocate
@@ -155,7 +156,7 @@ def record_store(release: Path) -> None:
         add_sources(store)
         add_incident(store)
         add_proofs(store)
-        store.run("backup", store.directory / "backup")
+        store.run("backup", undated(store.directory / "backup"))
         write_rows(release / "replay.ndjson.xz", store.run("replay", "--resource", "all").rows)
         found = store.run("search", "--limit", "0", "--json").rows
         write_rows(release / "search.ndjson.xz", [{"unique_id": row["unique_id"]} for row in found])

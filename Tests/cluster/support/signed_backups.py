@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable, Iterator
 
 from support.cluster import TIMEOUT, Cluster
+from support.dated_backups import undated
 from support.harness import until
 from support.program import Done
 
@@ -21,7 +22,7 @@ def back_up(cluster: Cluster, name: str, *flags: str) -> Done:
         return bool(response.status == 200 and int(response.body.split(b"\n")[1]) >= end)
 
     until(is_signed, TIMEOUT, "a checkpoint has all events", 0.1)
-    return cluster.run("backup", cluster.directory / name, *flags)
+    return cluster.run("backup", undated(cluster.directory / name), *flags)
 
 
 @contextlib.contextmanager
