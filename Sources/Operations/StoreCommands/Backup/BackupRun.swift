@@ -96,6 +96,7 @@ struct BackupRun {
                 throw SystemError(call: "write \(path)", code: DiskError.noSpace)
             }
             let target = try BackupTarget(path, named: name)
+            target.segmentsAreElsewhere = true
             var result = try copy(log, to: target, destination)
             try verify(target, destination, &result, removing: { _ in }, mended: { _ in })
             result.isOnServerDisk = false

@@ -41,6 +41,8 @@ final class BackupTarget {
     /// The digests of segments that were linked from an earlier series, by file.
     private var shared: [String: Digest] = [:]
     private(set) var copied = Copied()
+    /// Whether the directory has only the manifest of a checked backup, whose segments are in a bucket.
+    var segmentsAreElsewhere: Bool = false
     /// The cluster's checkpoint with which the copied events were validated.
     private var checkpoint: SignedNote?
 
@@ -142,7 +144,7 @@ final class BackupTarget {
         let next = try source.manifest(of: node, hash)
         let validation = try FetchValidation(
             name, on: disk, known: manifest, checkpoint: checkpoint)
-        try validation.validateHistory(next)
+        try validation.validateHistory(next, isKnownIntact: segmentsAreElsewhere)
         guard let last = next.segments.last else { throw BackupSource.Failure.absent }
         copied = Copied()
         let missing = try missing(of: next)

@@ -77,7 +77,8 @@ struct FetchValidation {
     }
 
     /// Before anything is fetched: refuses a manifest that must not replace the backup's.
-    func validateHistory(_ next: Manifest) throws {
+    /// `isKnownIntact`: whether the backup's segments count as intact without being read.
+    func validateHistory(_ next: Manifest, isKnownIntact: Bool) throws {
         guard let known else { return }
         try Self.require(next, continues: known, named: name)
         // A node that has not replaced its files yet would bring expired events back.
@@ -90,7 +91,7 @@ struct FetchValidation {
         // The log decides what a file of one name holds. Leaves would not show a forged erasure.
         let names: Set<String> = Set(next.segments.map(\.file))
         if let own = known.segments.first(where: { names.contains($0.file) && !next.names($0) }),
-            try isIntact(known)
+            try isKnownIntact || isIntact(known)
         {
             throw BadNode(reason: "its \(own.file) differs from the backup's")
         }
