@@ -1,4 +1,6 @@
-"""Reads of one event, and the list of holds."""
+"""Reads of one event, the list of holds, and the entries for a copy."""
+
+import struct
 
 from model import current_of
 from replays import consistency_is_invalid
@@ -51,3 +53,19 @@ def check_holds(world, read):
     listed = [hold["unique_id"] for hold in expect_status(response, 200).json["holds"]]
     expected = sorted(unique_id for unique_id in world.model.holds if unique_id.encode() > after)
     expect(listed, expected, "a wrong list of holds")
+
+
+def check_entries(world, read):
+    # Older rules refuse the route with 503.
+    response = read.send(world, accept=lambda response: b"upgrade-unfinished" in response.body)
+    if expect_status(response, 200, 400, 403, 410, 503).status != 200:
+        return
+    expect(read.reader.application, None, "an application reads the log's entries")
+    index, offset = int(read.given.get("after", 0)), 0
+    while offset < len(response.body):
+        length, _, found = struct.unpack_from("<IQQ", response.body, offset + 4)
+        index, offset = index + 1, offset + length
+        expect(found, index, "entries do not follow each other")
+    expect(offset, len(response.body), "an entry is cut")
+    is_behind = index < int(response.header("daybook-last-index"))
+    expect(is_behind and offset == 0, False, "entries are withheld")

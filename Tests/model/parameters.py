@@ -234,6 +234,7 @@ PARAMETERS = {
         "generation": number((0, 0, 1, 2), 0, 2**32 - 1),
         "chunk": number((0, 0, 1, 2), 0, 2**32 - 1),
     },
+    "/v1/cluster/entries": {"after": SEQUENCE},
     "/tlog/proof": {"sequence": SEQUENCE},
     "/tlog/consistency": {"old": SEQUENCE},
     "/tlog/tile/{tile}": {

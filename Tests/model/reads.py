@@ -33,6 +33,7 @@ CHECKS = {
     "/v1/volume": (counts.check_volume, 0.5),
     "/v1/scripts": (script_overview.check_scripts, 2),
     "/v1/holds": (lookups.check_holds, 0.2),
+    "/v1/cluster/entries": (lookups.check_entries, 0.2),
 }
 
 

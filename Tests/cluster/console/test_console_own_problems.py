@@ -1,5 +1,7 @@
 """The Cluster tab says and changes who hears of Daybook's own problems."""
 
+import re
+
 from playwright.sync_api import expect
 from support.console_visit import open_details, press
 
@@ -27,6 +29,20 @@ def test_recipients_are_chosen_on_the_status_page(visit, server):
         press(page, "Save")
         expect(section).to_contain_text("turned off")
     assert server.run("settings", "notify").stdout == "notify=none\n"
+
+
+def test_a_copy_shows_its_position_age_and_last_error(visit, server, scratch):
+    server.run("backup", scratch / "copied")
+    report = {"destination": "s3://audit/<b>daybook", "writer": "1" * 32, "host": "db1"}
+    end = server.status()["next_sequence"]
+    server.call("POST", "/v1/cluster/copies", report | {"until": end - 1, "reason": "403 AccessDenied"})
+    with visit.page(server.admin_token, "#/cluster") as page:
+        press(page, "all backups")
+        expect(page.locator("#last-backup")).to_contain_text(re.compile("copy: .* behind"))
+        copy = page.locator("#backups li").first
+        for text in (report["destination"], f"Copied through sequence {end - 2}, ", "403 AccessDenied"):
+            expect(copy).to_contain_text(text)
+        visit.look_twice(page, "status-copy")
 
 
 def test_backups_appear_on_the_pages_status_and_changes(visit, server, scratch):

@@ -95,6 +95,8 @@ class Sweep:
             "application": "planox2",
             **dict.fromkeys(("first_name", "last_name"), "Ada"),
             "destination": "db1:/backup",
+            "writer": "1" * 32,
+            "host": "db1",
             **dict.fromkeys(("digest", "proof", "secret", "key"), "0" * 64),
             "reason": "a reason",
             "rules": "# none",

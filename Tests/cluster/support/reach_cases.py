@@ -32,11 +32,11 @@ OF_THE_CLUSTER = (
     | operations("POST /api/v1/services/", "index deploy withdraw")
     | operations("POST /api/v1/routes/", "index deploy withdraw")
     | operations("GET /v1/", "sso mail retention cluster/settings cluster/members cluster/segments cluster/files")
-    | {"GET /v1/compactions"}
+    | {"GET /v1/compactions", "GET /v1/cluster/entries"}
     | operations("PUT /v1/", "sso mail")
     | operations("DELETE /v1/", "sso mail retention")
     | operations("POST /v1/", "sso/test mail/test compactions compactions/stop retention cluster/recoveries erasures/marks")
-    | operations("POST /v1/cluster/", "settings transfer upgrade seal backups backups/retire anchor")
+    | operations("POST /v1/cluster/", "settings transfer upgrade seal backups backups/retire copies anchor")
     | operations("POST /v1/cluster/", "invitations members members/move members/promote members/remove")
 )
 

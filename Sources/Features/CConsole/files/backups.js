@@ -26,6 +26,23 @@ export function lastBackup({ backups }) {
   return /** @type {Row[]} */ (backups?.destinations ?? []).filter((place) => place.succeeded_at).sort((a, b) => b.succeeded_at.localeCompare(a.succeeded_at))[0];
 }
 
+/**
+ * The state of the copy that is furthest behind, for the tile; undefined if none follows the log.
+ * @param {Row} cluster
+ */
+export function copyRemark({ backups, findings }) {
+  if (findings.some((/** @type {Row} */ row) => row.finding === "copy-late")) return make("span", { class: "warn" }, "the copy is late");
+  const age = (/** @type {Row} */ copy) => copy.age_seconds ?? Number.MAX_VALUE;
+  const [oldest] = [...backups.copies ?? []].sort((a, b) => age(b) - age(a));
+  return oldest && `copy: ${ageText(oldest)}`;
+}
+
+/** @param {Row} copy */
+function ageText({ last_sequence: last, age_seconds: age }) {
+  if (last === undefined) return "nothing yet";
+  return age === undefined ? "age unknown" : age === 0 ? "up to date" : `${duration(age)} behind`;
+}
+
 /** @param {Row} backups @returns {string[]} */
 function remarks(backups) {
   if (!backups.watched) return ["Daybook does not report missing, failed or late backups. To turn that on, run `daybook settings watch_backups=true`."];
@@ -49,9 +66,8 @@ function item(place, findings) {
 function copyItem(copy, findings) {
   const isLate = findings.some(({ finding, subject }) => finding === "copy-late" && subject === copy.destination);
   const isKnown = copy.last_sequence !== undefined && copy.age_seconds !== undefined;
-  const age = copy.age_seconds === undefined ? "age unknown" : copy.age_seconds === 0 ? "up to date" : `${duration(copy.age_seconds)} behind`;
   return make("li", null, make("i", { class: `dot ${isKnown && copy.writer && !copy.failure && !isLate ? "good" : "warn"}` }),
     make("span", null, make("b", null, copy.destination), make("br"),
-      copy.last_sequence === undefined ? "Nothing is copied yet." : `Copied through sequence ${copy.last_sequence}, ${age}.`,
+      copy.last_sequence === undefined ? "Nothing is copied yet." : `Copied through sequence ${copy.last_sequence}, ${ageText(copy)}.`,
       copy.writer ? ` Written by ${copy.writer}.` : " No writer runs.", copy.failure && ` Last error: ${copy.failure}`));
 }

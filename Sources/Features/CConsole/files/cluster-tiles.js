@@ -1,7 +1,7 @@
 // The Cluster tab's four tiles: events, the last 24 hours, disk space and backup.
 
 import { ask, call } from "./api.js";
-import { lastBackup } from "./backups.js";
+import { copyRemark, lastBackup } from "./backups.js";
 import { find, make, plural, sized } from "./dom.js";
 import { errorText } from "./forms.js";
 import { updateChildren } from "./refresh.js";
@@ -70,7 +70,7 @@ function backupTile(cluster) {
   const link = detailsLink("backups", "all backups");
   if (!backup) return tile("last-backup", title, cluster.backups && cluster.serves ? "None on record" : "Unknown", link);
   const hasFailed = cluster.backups.destinations.some((/** @type {Row} */ place) => place.failed_at);
-  const remark = !cluster.serves ? "a newer one may exist" : hasFailed ? make("span", { class: "warn" }, "a backup failed") : backup.same_disk && "on the server's disk";
+  const remark = !cluster.serves ? "a newer one may exist" : hasFailed ? make("span", { class: "warn" }, "a backup failed") : copyRemark(cluster) ?? (backup.same_disk && "on the server's disk");
   return tile("last-backup", title, `${roughDuration((Date.now() - Date.parse(backup.succeeded_at)) / 1000)} ago`, remark && [remark, " · "], link);
 }
 
