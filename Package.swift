@@ -8,14 +8,18 @@ import PackageDescription
 /// Names of test targets, between `|`. `tools/test` builds these alone with sanitizers.
 let selectedTests: String? = Context.environment["DAYBOOK_TESTS"]
 
+/// Whether a warning fails the build. Only the checks ask for that, because another compiler may
+/// warn about more, and must not stop a user's build.
+let isStrict: Bool = Context.environment["WARNINGS_AS_ERRORS"] == "true"
+
 func settings(of name: String) -> [SwiftSetting] {
     var settings: [SwiftSetting] = [
         .enableUpcomingFeature("ExistentialAny"),
         .enableUpcomingFeature("InternalImportsByDefault"),
         .enableUpcomingFeature("MemberImportVisibility"),
         .strictMemorySafety(),
-        .treatAllWarnings(as: .error),
     ]
+    if isStrict { settings.append(.treatAllWarnings(as: .error)) }
     // Commands compile faster for size, and imports of files are no slower.
     if ["ClientCommands", "CommandLine", "StoreCommands"].contains(name) {
         settings.append(.unsafeFlags(["-Osize"], .when(configuration: .release)))
