@@ -64,6 +64,8 @@ final class ClientConnection {
     var memo: RequestMemo = .init()
     /// Whether the route that it was admitted to records events.
     var recordsEvents: Bool = false
+    /// Whether the request is a host's probe or enrolment, which the metrics of clients leave out.
+    var isFromHost: Bool = false
     /// Whether its last request read or acknowledged a subscription, as its next one probably does.
     var givesWay: Bool = false
     /// The bytes that its bulk request counts as, unless it holds more; nil for any other request.

@@ -17,8 +17,10 @@ extension GatewayServer {
         connection.source = RequestSource.of(
             head, in: bytes.span, peer: connection.peer,
             trusted: configuration.settings.trustedProxies)
+        let isProbe = Self.isProbe(head, bytes.span)
+        connection.isFromHost = isProbe || standing?.isEnrolment(connection) == true
         // The hosts' probes of each other would fill the log.
-        if accessLog != nil, !Self.isProbe(head, bytes.span) {
+        if accessLog != nil, !isProbe {
             connection.access = AccessRecord(
                 requestID: connection.requestID, time: Self.wall, startedAt: now,
                 source: connection.source, head: head, in: bytes.span, router: core.state.router)

@@ -18,7 +18,7 @@ extension GatewayServer {
         {
             return perform(on: connection, now: now) { $0 += retry }
         }
-        metrics.answered(status: response.status)
+        if !connection.isFromHost { metrics.answered(status: response.status) }
         connection.access?.status = response.status
         connection.http.date = date.text
         var headers: [(StaticString, String)] = response.headersWithCaching

@@ -25,7 +25,7 @@ struct PortProbe: Sendable {
     {
         let target = body == nil ? "GET \(Self.path)" : "POST \(EnrolmentRoute.path)"
         let head =
-            "\(target) HTTP/1.1\r\nHost: \(address)\r\nConnection: close\r\n"
+            "\(target) HTTP/1.1\r\nHost: \(name)\r\nConnection: close\r\n"
             + (body.map { "Content-Length: \($0.count)\r\n" } ?? "") + "\r\n"
         return Result { try exchange(Array(head.utf8) + (body ?? []), with: address) }.mapError {
             NodeFailure(($0 as? SystemError)?.text ?? "\($0)")
