@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 package import Linux
 
 // Invariants:
@@ -13,6 +14,8 @@ package final class LocalServer: Sendable {
     package static let variable: String = "DAYBOOK_ADDRESS_FILE"
     private static let servePath: String = "/run/daybook-serve/address"
     private static let standardPaths: [String] = [servePath, "/run/daybook-gateway/address"]
+    /// The place for a container whose user cannot write `servePath`, but owns the data.
+    private static let sparePath: String = "\(Installation.serve.dataDirectory)/address"
     /// Bytes of the file. A longer one is ignored.
     private static let limit: Int = 1_024
 
@@ -39,13 +42,16 @@ package final class LocalServer: Sendable {
             return $0.url + "\n" + $0.pin
         }
         guard let path else { return }
-        do throws(SystemError) {
-            let new = try PublishedFile(path, Array(text.utf8))
-            file.withLock { $0 = new }
-        } catch {
-            _ = StandardStream.error.offer(
-                "daybook: warning: commands on this host may need --to: \(error)\n")
+        var failures: [String] = []
+        for place in Installation.local.isContainer ? Self.places(for: path) : [path] {
+            do throws(SystemError) {
+                let new = try PublishedFile(place, Array(text.utf8))
+                return file.withLock { $0 = new }
+            } catch { failures.append("\(error)") }
         }
+        _ = StandardStream.error.offer(
+            "daybook: warning: commands on this host may need --to: "
+                + failures.joined(separator: "; ") + "\n")
     }
 
     package static var isServeUnitRunning: Bool {
@@ -70,7 +76,11 @@ package final class LocalServer: Sendable {
         }
     }
 
-    private static var paths: [String] { Environment.value(variable).map { [$0] } ?? standardPaths }
+    private static var paths: [String] { Environment.value(variable).map(places) ?? standardPaths }
+
+    private static func places(for path: String) -> [String] {
+        path == servePath ? [path, sparePath] : [path]
+    }
 
     static func endpoint(in bytes: [UInt8]) -> Endpoint? {
         let lines = bytes.split(separator: 0x0A).map { String(decoding: $0, as: UTF8.self) }
