@@ -64,4 +64,19 @@ struct ClientCheckTests {
             }
         }
     }
+
+    @Test(arguments: [true, false])
+    func `a listed host that lacks the shared name is told the step that it has not taken`(
+        isSet: Bool
+    ) throws {
+        var view = status([.own, .own, .lacksName], by: 1, .unresolved)
+        view.reportedInstallation = .serve
+        view.reportedInstallation?.isContainer = true
+        view.clients?.hosts[2].setup?.sharedName = isSet ? "audit.example.com" : "daybook"
+        let warnings = ClusterExamination(view, now: Self.now).warnings
+        let warning = try #require(warnings.first { $0.contains("lacks that name") })
+        #expect(warning.hasSuffix("--permit audit.example.com") == isSet)
+        #expect(warning.contains("Run there:") == isSet)
+        #expect(warning.contains("Set DAYBOOK_SHARED_NAME") != isSet)
+    }
 }

@@ -36,6 +36,14 @@ struct MemberFlags {
         arguments.value("shared-name").flatMap { try? SetupHosts.names(in: $0).first }
     }
 
+    /// The names that neighbouring containers use, whatever the shared name is: the short one of the
+    /// shipped files, and the full one of a Kubernetes Service.
+    private static func namesInContainers(_ arguments: Arguments) -> [String] {
+        guard Installation.local.isContainer else { return [] }
+        let service = sharedName(arguments).flatMap { $0.hasSuffix(".svc") ? $0 : nil }
+        return [containerName] + (service.map { ["\($0).cluster.local"] } ?? [])
+    }
+
     init(_ arguments: Arguments) throws {
         hostList = try HostList(arguments)
         nodeListen = hostList?.nodeListen ?? arguments.value("node-listen")
@@ -53,9 +61,8 @@ struct MemberFlags {
         let certifiesItself = isSingleContainer && web == nil && (plain == .refused || isMarked)
         names = [given ?? (certifiesItself ? Self.containerName : nil), shared].compactMap(\.self)
         localNames =
-            isSingleContainer
-            ? [Self.containerName] + HostList.localNames
-            : hostList == nil ? [] : HostList.localNames
+            isSingleContainer || hostList != nil
+            ? Self.namesInContainers(arguments) + HostList.localNames : []
         guard !names.isEmpty else {
             if plain != .inherited { _ = try ServerCommands.webFiles(arguments) }
             plainClients = .nobody

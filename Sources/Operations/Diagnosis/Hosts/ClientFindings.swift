@@ -18,7 +18,8 @@ struct ClientFindings {
     /// Problems that raise no alarm, because clients may not meet the hosts at all, or only some care.
     var warnings: [String] {
         (clients.isAssumed ? all : []).map {
-            "Unless a proxy is in front: \($0.problem) \($0.meaning) Run there: \($0.command)"
+            "Unless a proxy is in front: \($0.problem) \($0.meaning)"
+                + ($0.command.isEmpty ? "" : " Run there: \($0.command)")
         } + clients.hosts.compactMap(lifetimeWarning)
     }
 
@@ -95,6 +96,14 @@ struct ClientFindings {
             )
         }
         if isSelfIssued(host), host.state == .nameMissing, installation.joinsByList {
+            guard host.setup?.sharedName != name else {
+                let directory = ShellWord.quoted("\(installation.dataDirectory)/tls")
+                return (
+                    effect + "Its authority does not permit the name. After the command, give all "
+                        + "clients the output of `daybook tls show-ca`.",
+                    .init(command: "daybook tls renew --dir \(directory) --permit \(name)")
+                )
+            }
             return (
                 effect + "Set \(installation.setting("shared-name")) to \(name).",
                 installation.restart(.gateway)
