@@ -390,7 +390,7 @@ let package = Package(
                 "Bytes", "ClientCommands", "CommandLine", "Crypto", "Delivery", "Diagnosis",
                 "EventFiles", "Gateway", "HTTPWire", "ImportSuggestions", "JSON", "Linux",
                 "Monitoring", "PeerWire", "Queries", "Records", "Replica", "SegmentInspection",
-                "StoreCommands", "Times",
+                "StoreCommands", "Tar", "Times",
             ]),
         tests(
             of: "Server",

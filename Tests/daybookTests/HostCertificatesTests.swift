@@ -2,6 +2,7 @@ import Bytes
 import CommandLine
 import Linux
 import Records
+import Tar
 import Testing
 
 @testable import daybook
@@ -129,9 +130,9 @@ final class HostCertificatesTests {
         var archive = HostArchive()
         archive.append("ca.pem", [1, 2, 3])
         let bytes = archive.bytes
-        #expect(HostArchive.files(in: bytes) == ["ca.pem": [1, 2, 3]])
+        #expect(PlainTar.files(in: bytes) == ["ca.pem": [1, 2, 3]])
         for count in stride(from: 0, to: bytes.count, by: 16) {
-            #expect(HostArchive.files(in: Array(bytes.prefix(count))) == nil)
+            #expect(PlainTar.files(in: Array(bytes.prefix(count))) == nil)
         }
         archive.append("../x", [])
         let path = "\(root)/host.tar"

@@ -42,6 +42,23 @@ package struct TypedTimes {
         try localPeriod(text, in: flag).map { report($0.lowerBound, for: text, in: flag) } ?? text
     }
 
+    /// A time as `--from` reads it, for a command that asks no gateway.
+    package func pastMoment(_ text: String, in flag: String) throws(UsageError) -> Timestamp {
+        let exact = try start(text, in: flag)
+        guard case .time(let period) = try? PastMoment(exact, now: now, times: reading) else {
+            throw UsageError(
+                "--\(flag) takes a sequence, or a time such as \"2026-03-01 14:00\" or 2h, not "
+                    + "\"\(text)\"")
+        }
+        // Clocks differ a little.
+        guard period.lowerBound <= now.advanced(byMicroseconds: 60_000_000) else {
+            throw UsageError(
+                "--\(flag) \(text) is in the future: it was read as "
+                    + "\(RFC3339.text(period.lowerBound)), and it is now \(RFC3339.text(now))")
+        }
+        return period.lowerBound
+    }
+
     /// The value of `--as-of`: the end of a day or month, or `now` while that lasts.
     package func end(of text: String, in flag: String) throws(UsageError) -> String {
         guard let period = try localPeriod(text, in: flag) else { return text }

@@ -105,7 +105,8 @@ struct IgnoredSettings {
         let flags: [Flag] = CommandTable.commands.first { $0.name == server }?.flags ?? []
         return
             (server == "serve"
-            ? [HostList.secretVariable] + NightlyBackup.defaults.keys.sorted() : [])
+            ? [HostList.secretVariable, KeySecret.variable] + NightlyBackup.defaults.keys.sorted()
+            : [])
             + flags.map(\.variable)
     }
 
@@ -114,7 +115,7 @@ struct IgnoredSettings {
         let others: [String] = [
             "DAYBOOK_TOKEN", ServerCommands.defaultListenVariable, LocalServer.variable,
             UnitChoice.variable, Installation.containerVariable, HostList.secretVariable,
-            ImageDefaults.dataVariable,
+            ImageDefaults.dataVariable, KeySecret.variable,
         ]
         return Set(CommandTable.commands.flatMap(\.flags).map(\.variable) + others)
     }

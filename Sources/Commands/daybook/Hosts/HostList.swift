@@ -10,7 +10,7 @@ import StoreCommands
 
 /// The settings `--cluster-hosts` and the cluster's secret.
 struct HostList: Sendable {
-    static let secretVariable: String = "DAYBOOK_CLUSTER_SECRET"
+    static let secretVariable: String = KeySecret.clusterVariable
     static let secretAdvice: String =
         "Make one with `openssl rand -hex 32`, and give it to all hosts in \(secretVariable) or "
         + "--cluster-secret-file"
@@ -103,13 +103,8 @@ struct HostList: Sendable {
     /// No error quotes the text, which may be nearly the secret.
     private static func secret(_ arguments: Arguments) throws -> [UInt8]? {
         let path = arguments.value("cluster-secret-file")
-        let variable = Environment.value(secretVariable).flatMap { $0.isEmpty ? nil : $0 }
-        guard let text = try path.map({ try TextFile.read($0, limit: 4_096) }) ?? variable else {
-            return nil
-        }
-        guard let bytes = Hex.decode(text.filter { !$0.isWhitespace }.lowercased()),
-            bytes.count == EnrolmentHost.secretBytes
-        else {
+        guard let text = try KeySecret.ofCluster(file: path)?.text else { return nil }
+        guard let bytes = Hex.decode(text), bytes.count == EnrolmentHost.secretBytes else {
             throw UsageError(
                 "\(path ?? secretVariable) must have 64 hexadecimal digits, because a passphrase "
                     + "could be guessed. \(secretAdvice)")

@@ -6,6 +6,7 @@ import Linux
 import SegmentLog
 import Server
 import StoreCommands
+import Tar
 
 // Invariants:
 // - an archive that was read holds only the names listed here, so it chooses no path and no variable
@@ -131,7 +132,7 @@ struct JoinArchive {
         func refusal(_ reason: String) -> CommandFailure {
             CommandFailure(.refused, "the inviter's archive \(reason). Nothing was installed")
         }
-        guard let files = HostArchive.files(in: bytes) else { throw refusal("is damaged") }
+        guard let files = PlainTar.files(in: bytes) else { throw refusal("is damaged") }
         if let name = files.filter({ !Self.accepts($0.key, $0.value) }).keys.min() {
             throw refusal("has \(name), whose name or value is not allowed")
         }

@@ -4,7 +4,7 @@ import Linux
 
 /// The settings of `daybook-serve`. A change is a new line at the end, where it counts; no line is edited.
 struct ServiceSettings {
-    private static let flags: [Flag] =
+    static let flags: [Flag] =
         ServerCommandTable.commands.first { $0.name == "serve" }?.flags ?? []
     private static let byteLimit: Int = 1_024 * 1_024
 

@@ -18,7 +18,8 @@ struct RestoreChecklist {
 
     /// `hasNewTLS`: the command has made a new certificate authority.
     init(
-        _ restored: Restored, from source: RestoreSource, hasNewTLS: Bool, targetKey: SecretKey?,
+        _ restored: Restored, from source: RestoreSource, hasNewTLS: Bool,
+        keys: RestoredKeys? = nil, targetKey: SecretKey?,
         keyPlace: String, isRehearsal: Bool = false, oldStores: OldStores = .init()
     ) {
         self.oldStores = oldStores
@@ -36,7 +37,14 @@ struct RestoreChecklist {
         addHistory(of: restored, source.lostNode)
         addReaders(of: restored)
         addSecrets(of: restored, targetKey: targetKey, keyPlace: keyPlace)
-        addSettings(of: restored, hasNewTLS: hasNewTLS)
+        if source.keys != nil, source.keepsTokens {
+            items.append(
+                "The old tokens and keys are valid. After a break-in, restore again with "
+                    + "--keep-tokens=false, and replace the keys: see \"A stolen host\" in runbooks.md."
+            )
+        }
+        addSettings(of: restored)
+        addHostFiles(of: restored, hasNewTLS: hasNewTLS, keys: keys)
     }
 
     var text: String {
@@ -205,7 +213,7 @@ struct RestoreChecklist {
         }
     }
 
-    private mutating func addSettings(of restored: Restored, hasNewTLS: Bool) {
+    private mutating func addSettings(of restored: Restored) {
         if case let tokens = restored.losses.voidedTokens, tokens > 0 {
             items.append(
                 "Tokens: \(Counted.text(tokens, "token")) of the old cluster and all sessions are "
@@ -236,27 +244,32 @@ struct RestoreChecklist {
             "The log's signing key: proofs of the new log do not verify with the key of "
                 + "\(restored.parent.logName). Give auditors and witnesses the new one, from "
                 + "/tlog/vkey.")
+    }
+
+    private mutating func addHostFiles(of restored: Restored, hasNewTLS: Bool, keys: RestoredKeys?)
+    {
         let isContainer = Installation.local.isContainer
-        items.append(
+        let advice: String =
             hasNewTLS
-                ? "TLS certificates: the authority is new. Give clients the new ca.pem, and install "
-                    + "certificates of other authorities again."
-                : isContainer
-                    ? "TLS: a volume that was empty gets a new authority. Give clients the output of "
-                        + "`daybook tls show-ca` then."
-                    : "TLS certificates and their authority: reuse the old files, or make new ones."
-        )
+            ? "TLS certificates: the authority is new. Give clients the new ca.pem, and install "
+                + "certificates of other authorities again."
+            : isContainer
+                ? "TLS: a volume that was empty gets a new authority. Give clients the output of "
+                    + "`daybook tls show-ca` then."
+                : "TLS certificates and their authority: reuse the old files, or make new ones."
+        if keys?.hasAuthority != true { items.append(advice) }
         if let policy = restored.losses.suspendedPolicy {
             items.append(
                 "Scheduled compactions: the retention setting (\(policy)) is suspended. Add missing "
                     + "legal holds, preview it with `daybook retention set`, and resume it with "
                     + "--confirm.")
         }
-        items.append(
+        let settings: String =
             "Settings in \(isContainer ? "variables" : ".conf files") and flags: retention (--compact-every, --compact-policy), mail "
-                + "logins, --sink-allow for targets and sinks at private addresses, --heartbeat, "
-                + "witnesses and limits. Unless you kept or saved "
-                + "\(isContainer ? "the containers' settings" : "/etc/daybook"), set them again.")
+            + "logins, --sink-allow for targets and sinks at private addresses, --heartbeat, "
+            + "witnesses and limits. Unless you kept or saved "
+            + "\(isContainer ? "the containers' settings" : "/etc/daybook"), set them again."
+        items += keys?.items ?? [settings]
         items.append(
             "Backups: make one after the start. Dated backups go on in their directory; one without "
                 + "--keep needs a new directory.")

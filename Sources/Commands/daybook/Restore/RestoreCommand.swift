@@ -25,6 +25,10 @@ enum RestoreCommand {
                 that store and other dated backups have beyond the backup, and how to get it back.
                 Their erasures, holds and withdrawals of access are repeated before the first start.
 
+                DIR may be s3://BUCKET/PREFIX. The keys and settings there come back too, which needs
+                DAYBOOK_BACKUP_SECRET or the cluster's secret. With --until TIME, the command chooses
+                among dated backups.
+
                 If a cluster has lost most of its nodes for good, DIR can also be the data directory of
                 a surviving node, which must be stopped. --genesis, --node and --members are for
                 restoring to several nodes.
@@ -41,11 +45,13 @@ enum RestoreCommand {
                     "only practise: the new store sends nothing, and is never backed up"
                 )
                 .withoutVariable,
-                .value("until", "SEQ", "leave out the events from this sequence number on"),
+                .value(
+                    "until", "SEQ|TIME",
+                    "leave out the events from this sequence on, or those recorded since TIME"),
                 .toggle("keep-tokens", "keep the tokens in the backup valid"),
                 DamagedSource.flag,
             ] + LaterSources.flags + [
-                RestoredTargets.flag,
+                RestoredTargets.flag, RestoredKeys.flag,
                 .value("genesis", "FILE", "genesis file of the new cluster, from `init cluster`"),
                 .value("node", "ID", "id of the member to restore (default: 1)"),
                 .value("members", "ID=HOST:PORT,…", "without --genesis: the new cluster's nodes"),
@@ -58,6 +64,7 @@ enum RestoreCommand {
                 "daybook restore /backup/daybook --data ./trial --rehearsal",
                 "daybook restore /backup/daybook --data /var/lib/daybook --replace --keep-tokens",
                 "daybook restore /backup/daybook --data ./part --until 46120",
+                "daybook restore s3://audit/daybook --data ./part --until '2026-03-01 14:00'",
                 "daybook restore /backup/daybook --data /var/lib/daybook/2 --genesis genesis "
                     + "--node 2",
             ], run: run)
@@ -89,6 +96,9 @@ enum RestoreCommand {
         let handover = try Handover(of: data, like: replacement?.oldLog)
         let (restored, genesis) = try build(
             data, as: node, from: source, isRehearsal: isRehearsal, arguments)
+        let keys = try source.installKeys(
+            in: root, targetKey: keyFile, replacing: replacement, isRehearsal: isRehearsal,
+            owner: handover?.owner, arguments)
         try targets.install(for: restored, from: source, owner: handover?.owner)
         if replacement == nil, Installation.local.isContainer { try PlainHTTP.mark(root) }
         try handover?.perform()
@@ -96,7 +106,7 @@ enum RestoreCommand {
         let keyPath = TargetKeyPath.standard(genesis: genesisPath)
         let token = arguments.value("admin-token-file") ?? root + "/admin-token"
         let checklist = RestoreChecklist(
-            restored, from: source, hasNewTLS: false,
+            restored, from: source, hasNewTLS: false, keys: keys,
             targetKey: targets.installed, keyPlace: "to \(keyPath)", isRehearsal: isRehearsal,
             oldStores: isRehearsal || isSalvage
                 ? OldStores()
@@ -113,7 +123,7 @@ enum RestoreCommand {
         }
         let files = arguments.value("genesis") == nil ? (genesisPath, token) : nil
         let lines = [
-            "restored from: \(Printable.text(source.chosenPath))\n",
+            source.summary, keys?.text,
             targets.installed.map { _ in "target key: \(keyPath)\n" }, handover?.text,
             aside.map {
                 "the old store is in \($0). Erasures do not reach it: remove it once you have what you need from it\(Installation.local.isContainer ? "." : "")\(Installation.local.deletionHint)\n"
@@ -307,7 +317,8 @@ enum RestoreCommand {
             "dropped_events": parent.droppedEvents, "repeated": checklist.repeated,
             "checklist": checklist.items, "old_stores": summaries(areBackups: false),
             "other_backups": summaries(areBackups: true), "source": source.chosenPath,
-            "set_aside": aside,
+            "set_aside": aside, "until_time": source.moment?.time,
+            "until_sequence": source.moment?.cut.until.value, "keys_saved_at": source.keys?.savedAt,
         ]
         return object.jsonLine
     }

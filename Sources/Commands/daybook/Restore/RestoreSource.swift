@@ -18,13 +18,17 @@ final class RestoreSource {
     private(set) var later: LaterSources
     /// The last backups of other series, and a newer one of this series.
     let otherBackups: [StoreDirectory]
+    /// nil unless `--until` has a time.
+    let moment: RestoreMoment?
+    /// nil unless the source is a bucket that has keys.
+    let keys: SavedKeys?
     private let path: String
     /// The directory that a failure leaves behind; empty if the command removes it.
     let leftover: String
     private let room: RestoreRoom
     private let backup: OpenedBackup
     private let until: UInt64?
-    private var keepsTokens: Bool
+    private(set) var keepsTokens: Bool
     private let dropsDamaged: Bool
     private let byteCount: Int
     private let lock: FileLock?
@@ -36,11 +40,21 @@ final class RestoreSource {
     )
         throws
     {
-        let until: UInt64? = try arguments.number("until", in: 0...(.max >> 2))
+        let time = try RestoreMoment.time(in: arguments)
+        let sequence = time == nil ? try arguments.number("until", in: 0...(.max >> 2)) : nil
+        keys = try RestoredKeys.open(path, arguments)
         let parent = Self.existingDirectory(above: output)
         let room = RestoreRoom(output: output, in: parent, replacing: replacement?.root)
         let dropsDamaged = arguments.isSet(DamagedSource.flag.name)
-        let backup = try room.open(path, unpackingIn: parent, dropsDamaged: dropsDamaged)
+        let open = { try room.open($0, unpackingIn: parent, dropsDamaged: dropsDamaged) }
+        let moment = try time.map {
+            try RestoreMoment.find($0, in: path, open: open) {
+                RestoreSource.failure($0, $1, "", output: "")
+            }
+        }
+        let backup = try moment?.backup ?? open(path)
+        let until = moment?.cut.dropsEvents == true ? moment?.cut.until.value : sequence
+        self.moment = moment
         var isOpen: Bool = false
         defer { if !isOpen { backup.close() } }
         let node: String? = Self.lostNode(backup.directory)
@@ -79,10 +93,14 @@ final class RestoreSource {
     var directory: StoreDirectory { backup.directory }
     var chosenPath: String { backup.chosenPath }
 
+    /// The first lines of a command's report.
+    var summary: String { "restored from: \(Printable.text(chosenPath))\n" + (moment?.text ?? "") }
+
     func close() { backup.close() }
 
-    /// The target key that `serve` keeps beside a node's directory. No backup has one.
+    /// The target key that `serve` keeps beside a node's directory, or the one in the bucket.
     var targetKey: SecretKey? {
+        if let file = keys?.keys.files[KeyBundle.targetKey] { return SecretKey(file: file) }
         guard lostNode != nil, let path = try? Paths.resolved(backup.directory.disk.path) else {
             return nil
         }
@@ -229,7 +247,7 @@ final class RestoreSource {
                 .refused,
                 "--until lies among events \(events.lowerBound) to \(events.upperBound.value - 1), "
                     + "which have expired in \(backup). Restore a backup from before that expiry, "
-                    + "or give a later sequence")
+                    + "or give a later sequence or time")
         case .sameCluster:
             CommandFailure(
                 .refused,

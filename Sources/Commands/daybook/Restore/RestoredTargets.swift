@@ -5,7 +5,7 @@ import Records
 import Restoration
 import Server
 
-/// A restore's handling of the key of stored targets, which is in no backup.
+/// A restore's handling of the key of stored targets, which only a bucket has beside its backups.
 struct RestoredTargets {
     static let flag: Flag = .value(
         "target-key", "FILE",

@@ -32,7 +32,7 @@ struct NightlyBackup: Sendable {
             BackupCommand.nightlyVariable: "true", LocalServer.variable: addressFile,
         ].compactMapValues(\.self)
         for (name, value) in Self.defaults { variables[name] = Environment.value(name) ?? value }
-        self.variables = variables
+        self.variables = try variables.merging(KeyUpload.variables(arguments)) { own, _ in own }
     }
 
     /// The first backup of a cluster, and one that was missed, begin as soon as the cluster serves.

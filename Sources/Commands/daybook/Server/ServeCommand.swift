@@ -138,6 +138,11 @@ struct ServeCommand {
         configuration.installation = UnitChoice.installation(data: directory)
         configuration.installation?.hasHostList = flags.hostList != nil
         configuration.installation?.makesBackups = backup != nil
+        var host = host
+        if !file.isRehearsal {
+            let keys = try KeyUpload.check(arguments, on: flags.names.first ?? ThisHost.name)
+            host.setupFindings = { [others = host.setupFindings] in others($0) + keys() }
+        }
         configuration.host = host
         if flags.nodeListen != nil {
             configuration.hostSecrets = JoinArchive.secrets(

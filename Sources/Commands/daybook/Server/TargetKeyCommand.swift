@@ -12,7 +12,7 @@ enum TargetKeyCommand {
             words: ["target", "create-key"], summary: "create the key that encrypts stored secrets",
             details:
                 "For clusters without one; `serve` and `setup` create their own. Every gateway needs\n"
-                + "the same file. It is in no backup.",
+                + "the same file. Only backups in a bucket have it.",
             flags: [.value("genesis", "FILE", "the cluster's genesis file", isRequired: true)],
             examples: [
                 "daybook target create-key --genesis genesis",
@@ -57,7 +57,7 @@ enum TargetKeyCommand {
         if SystemUser.isRoot { try FileOwner(of: genesis).take(file: file.path) }
         let text = """
             target key: \(file.path)
-            next: copy it to every other gateway, and keep a copy: it is in no backup
+            next: copy it to every other gateway, and keep a copy: only backups in a bucket have it
             Its place is GENESIS.target-key, or DIR.target-key if the genesis is in a data directory DIR.
             Gateways read it within a second. Under systemd, run `systemctl reload daybook-gateway` (or
             daybook-serve), which lets the service read the file.

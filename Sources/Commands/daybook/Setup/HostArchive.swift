@@ -36,28 +36,11 @@ struct HostArchive {
             try path == "-"
             ? StandardStream.input.readAll(limit: byteLimit)
             : SmallFile.read(path, limit: byteLimit)
-        guard let files = files(in: bytes),
+        guard let files = PlainTar.files(in: bytes),
             !files.keys.contains(where: { $0.utf8.contains(UInt8(ascii: "/")) })
         else {
             throw CommandFailure(.local, "\(path) is incomplete, or not a host's archive")
         }
-        return files
-    }
-
-    /// nil unless the archive is complete, and has only plain files, each once. Callers check the names.
-    static func files(in bytes: [UInt8]) -> [String: [UInt8]]? {
-        let scanner = TarScanner(bytes: bytes)
-        var files: [String: [UInt8]] = [:]
-        var block = scanner.next()
-        while case .header(let header) = block {
-            var contents: [UInt8] = []
-            guard header.isPlainFile, files[header.name] == nil,
-                scanner.readContents(of: header, { contents += $0 }) != .cutOff
-            else { return nil }
-            files[header.name] = contents
-            block = scanner.next()
-        }
-        guard case .zeros = block, case .zeros = scanner.next() else { return nil }
         return files
     }
 

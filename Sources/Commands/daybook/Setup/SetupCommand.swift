@@ -67,7 +67,7 @@ enum SetupCommand {
                 keyPlace: "beside the genesis file of each gateway",
                 oldStores: restored.oldStores)
             StandardStream.output.write(
-                "restored from: \(Printable.text(source.chosenPath))\n" + checklist.text)
+                source.summary + checklist.text)
         }
         return .done
     }
@@ -84,7 +84,7 @@ enum SetupCommand {
         guard arguments.origins["target-key"] != .flag else {
             throw UsageError("--target-key needs --restore")
         }
-        for flag in [DamagedSource.flag] + LaterSources.flags
+        for flag in [DamagedSource.flag, RestoredKeys.flag] + LaterSources.flags
         where arguments.value(flag.name) ?? "false" != "false" {
             throw UsageError("--\(flag.name) needs --restore")
         }
@@ -225,10 +225,12 @@ extension SetupCommand {
                     "add-host", "HOST,…", "create archives for new hosts of the cluster in --out"),
                 .value("node", "ID", "with --add-host: node id of the first new host"),
                 .value("restore", "BACKUP", "start the cluster from this backup"),
-                .value("until", "SEQ", "with --restore: leave out events from this sequence on"),
+                .value(
+                    "until", "SEQ|TIME",
+                    "with --restore: leave out events from this sequence or time on"),
                 .toggle("keep-tokens", "with --restore: keep the old cluster's tokens valid"),
                 DamagedSource.flag,
-                RestoredTargets.flag,
+                RestoredTargets.flag, RestoredKeys.flag,
             ] + LaterSources.flags,
             examples: [
                 "daybook setup --hosts db1.example.com,db2.example.com,db3.example.com --out setup",

@@ -3,6 +3,7 @@ import CommandLine
 import Crypto
 import Linux
 import Records
+import Tar
 
 /// `daybook tls renew`: new certificates in the place of those that run out soon.
 enum TLSRenewal {
@@ -62,7 +63,7 @@ enum TLSRenewal {
         let found = ["\(folder).tar", path].compactMap { try? HostArchive.files(at: $0) }
         guard let old = found.first(where: { $0[FirstStart.fileName] != nil }) else { return [] }
         var archive = renewed
-        let replaced = HostArchive.files(in: renewed.bytes) ?? [:]
+        let replaced = PlainTar.files(in: renewed.bytes) ?? [:]
         for name in old.keys.sorted() where replaced[name] == nil {
             archive.append(name, old[name] ?? [])
         }

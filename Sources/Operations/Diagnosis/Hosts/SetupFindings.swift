@@ -75,6 +75,17 @@ package enum SetupFindings {
                 + "restart the server.", command: "")
     }
 
+    /// `settings` names the place for the variable.
+    package static func keysUnsaved(on host: String, settings: String) -> Finding {
+        Finding(
+            .settingDoubtful, subject: "DAYBOOK_BACKUP_SECRET on \(host)",
+            problem: "\(host) backs up to a bucket, but does not upload its keys and settings.",
+            meaning:
+                "If the host is lost, clients need a new ca.pem, and stored secrets cannot be read. "
+                + "Set DAYBOOK_BACKUP_SECRET in \(settings), keep a copy of it elsewhere, and "
+                + "restart what makes the backups.", command: "")
+    }
+
     package static func refusedNames(_ names: [String], on host: String, directory: String)
         -> Finding
     {

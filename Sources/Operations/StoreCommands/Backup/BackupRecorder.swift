@@ -55,7 +55,7 @@ struct BackupRecorder: Sendable {
 
     /// A container gets a new host name each time that it is created, and is the same destination.
     /// A listed host keeps its name.
-    private static var host: String {
+    static var host: String {
         if Installation.local.hasHostList {
             return Environment.value("DAYBOOK_HOST_NAME").flatMap { $0.contains(":") ? nil : $0 }
                 ?? ThisHost.name

@@ -11,7 +11,7 @@ struct BackupRun {
     struct Result {
         var marker: BackupMarker
         var copied: BackupTarget.Copied
-        /// Whether the cluster stores targets, whose key is in no backup.
+        /// Whether the cluster stores targets, whose key is not saved with the backup.
         var needsTargetKey: Bool = false
         var isOnServerDisk: Bool = false
         /// Files that were damaged and copied anew; nil when nothing was verified.

@@ -74,6 +74,14 @@ extension Manifest {
     var origin: Identifier { segments.first?.clusterID ?? clusterID }
 }
 
+extension StoreDirectory {
+    /// Whether one cluster began both logs. False if a manifest cannot be read.
+    package func hasOrigin(of other: StoreDirectory) -> Bool {
+        let origin = Manifest(backup: disk.path)?.origin
+        return origin != nil && origin == Manifest(backup: other.disk.path)?.origin
+    }
+}
+
 extension SegmentDescriptor {
     /// Whether the file can be read, and has this segment's digest.
     func matches(_ file: String, on disk: DirectoryDisk) -> Bool {

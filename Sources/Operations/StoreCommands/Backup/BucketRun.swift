@@ -24,6 +24,10 @@ extension BackupRun {
         // The last backup's manifest and checkpoint make the copy refuse a log that does not continue it.
         let path = described[log.archive.clusterID] ?? "\(scratch.path)/\(Generations.unfinished)"
         var result = try stage(log, in: path, named: bucket.url, series, keeping)
+        // The keys go first, so that no backup is without them. Their failure must not cost the backup.
+        let keys = KeySaver(bucket)
+        let saving = Swift.Result { try keys.save(cluster: log.archive.clusterID) }
+        if keys.hasTargetKey { result.needsTargetKey = false }
         var upload = try BucketUpload(path, result.marker, to: backups, readsAll: readsAll)
         result.generation = try upload.run().name
         result.objects = upload.counts
@@ -40,6 +44,9 @@ extension BackupRun {
                     + "keep erased events until a later run removes them: \(error)")
         }
         result.generations = plan.related.count + 1 - plan.expired.count
+        if case .failure(let error) = saving {
+            throw CommandFailure(.local, "the backup is good, but \(keys.failure(error))")
+        }
         return result
     }
 

@@ -37,6 +37,7 @@ enum BucketExamination {
             "\(bucket.url)/\($0.key), the record of a backup, is missing or damaged."
         }
         report.add(versions(of: bucket))
+        report.add(try SavedKeys.report(in: bucket, of: newest.marker.clusterID))
         if let server { report.add(examination.comparison(withServerOf: server)) }
         return report
     }

@@ -74,6 +74,9 @@ package enum VerifyCommand {
         }
         if let change { StandardStream.output.write("\(change)\n") }
         guard change == nil, !inspection.fails else { return .refused }
+        if let line = try SavedKeys.verify(backup) {
+            (isJSON ? StandardStream.error : .output).write(line)
+        }
         return conclude(validation, verified, of: backup, arguments)
     }
 
