@@ -29,6 +29,7 @@ METRICS_FILES = (
     "Sources/Store/Gateway/API/Health/NodeCondition.swift",
     "Sources/Store/Gateway/API/Health/MonitorMetrics.swift",
     "Sources/Store/Gateway/API/Cluster/CertificateRows.swift",
+    "Sources/Store/Gateway/API/Cluster/CopyStatus.swift",
     "Sources/Store/Gateway/API/Features/Alerts/MailMetrics.swift",
     "Sources/Store/Gateway/API/Features/Sinks/SinkMetrics.swift",
     "Sources/Store/Gateway/API/Features/Proofs/WitnessEncoder.swift",

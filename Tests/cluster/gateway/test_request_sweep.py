@@ -22,9 +22,10 @@ READS = [
     *("GET /v1/events", "GET /v1/events/{unique_id}", "GET /v1/volume"),
 ]
 SESSION_ROUTES = ("/api/v1/users/client_register", "/api/v1/users/change_password", "/api/v1/sessions/read")
-RECOVERY_VALUES = {
+ROUTE_VALUES = {
     "/v1/cluster/recoveries": {"from": 0, "until": 1, "recorded_until": "2026-11-02T06:00:00.000000Z"},
     "/v1/erasures/marks": {"marks": ["ab" * 32], "until": 1},
+    "/v1/cluster/copies": {"writer": "1" * 32, "host": "db1"},
 }
 CREATIONS = ("/create", "/v1/sinks", "/v1/subscriptions", "/v1/case-holds", "/v1/monitors", "/v1/targets")
 LOGIN = {"email": "ada@example.com", "password": "a good password", "application": "planox2"}
@@ -95,8 +96,6 @@ class Sweep:
             "application": "planox2",
             **dict.fromkeys(("first_name", "last_name"), "Ada"),
             "destination": "db1:/backup",
-            "writer": "1" * 32,
-            "host": "db1",
             **dict.fromkeys(("digest", "proof", "secret", "key"), "0" * 64),
             "reason": "a reason",
             "rules": "# none",
@@ -114,7 +113,7 @@ class Sweep:
             "policy": "expire:36500",
             "every_seconds": 86_400,
             "problem": "failing",
-            **RECOVERY_VALUES.get(operation.path, {"until": TIMES[4]}),
+            **ROUTE_VALUES.get(operation.path, {"until": TIMES[4]}),
             "code": "a code",
             "verifier": "v" * 43,
             "ping": f"{self.ping_key}/job/start",
