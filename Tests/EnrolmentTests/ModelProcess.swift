@@ -55,6 +55,7 @@ final class ModelProcess {
     private func decideOnVacantVolume() {
         switch founding.decide(host, replies: replies) {
         case .confirm: break
+        case .start: world.require(false, "a host starts on a vacant volume")
         case .wait(let reason): waitingReason = reason
         case .found:
             world.require(

@@ -66,6 +66,29 @@ struct ClusterSummaryTests {
         }
     }
 
+    @Test func `listed hosts have names, and one finding each`() {
+        let view = Self.response { view in
+            var installation = Installation()
+            installation.hasHostList = true
+            (view.reportedInstallation, view.isServe) = (installation, true)
+            (view.leader, view.serves, view.restoreAdvice) = (nil, false, "The copies.")
+            for (index, name) in ["db1", "db3", "db2"].enumerated() {
+                view.nodes[index].address = "\(name).example.com:7401"
+            }
+            for index in [1, 2] {
+                Self.stop(index, in: &view)
+                view.nodes[index].volume = NodeView.emptyVolume
+            }
+            view.setupFindings = [SetupFindings.notJoined("db2.example.com", reason: "It waits.")]
+        }
+        #expect(view.summary?.headline == "Not accepting events: db3 and db2 have empty volumes")
+        #expect(view.nodes.map(\.summary?.name) == ["db1", "db3", "db2"])
+        #expect(view.nodes.map(\.summary?.state) == ["Running", "Empty", "Empty"])
+        #expect(view.findings.map(\.kind) == [.noMajority, .hostNotJoined, .hostNotJoined])
+        let meaning = view.findings[0].meaning
+        #expect(!meaning.contains("safe") && meaning.hasSuffix("The copies."))
+    }
+
     @Test func `the outlook says what another loss would mean`() {
         let cases: [(String, (inout ClusterView) -> Void)] = [
             ("If any one node fails, Daybook still accepts events.", { _ in }),

@@ -7,7 +7,15 @@ package struct FileLock: ~Copyable, Sendable {
     /// Takes the lock on `path`, which is made if missing. Throws EWOULDBLOCK when another process, or
     /// another value here, has it.
     package init(_ path: String) throws(SystemError) {
-        let file = try SmallFile.open(path, O_RDWR | O_CREAT, mode: 0o600)
+        try self.init(SmallFile.open(path, O_RDWR | O_CREAT, mode: 0o600), path)
+    }
+
+    /// The same for a directory that exists, in which it makes no file.
+    package init(directory path: String) throws(SystemError) {
+        try self.init(SmallFile.open(path, O_RDONLY | O_DIRECTORY), path)
+    }
+
+    private init(_ file: consuming FileDescriptor, _ path: String) throws(SystemError) {
         let result = flock(file.number, LOCK_EX | LOCK_NB)
         _ = try checkedByErrno(result, "lock \(path)")
         descriptor = file

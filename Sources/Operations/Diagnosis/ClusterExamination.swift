@@ -69,7 +69,7 @@ package struct ClusterExamination {
 
     /// A human-readable summary of the checks made.
     package var seen: String {
-        let leader = (view.leader ?? view.unreachedLeader).map { "led by node \($0)" }
+        let leader = (view.leader ?? view.unreachedLeader).map { "led by \(view.names([$0]))" }
         let servers: String =
             isOneProcess
             ? "one server"
@@ -111,6 +111,7 @@ package struct ClusterExamination {
         lookAtReleases()
         lookAtSettings()
         lookAtOtherHosts()
+        lookAtHostsKeptOut()
         lookAtRestores()
         if view.isRehearsal {
             findings.removeAll { FindingKind(rawValue: $0.name)?.isUsualInRehearsal == true }
@@ -122,15 +123,19 @@ package struct ClusterExamination {
 
     func id(_ node: NodeView) -> String { "\(node.id)" }
 
-    /// `node 2 (10.0.0.2:7401)`; readers who may not know addresses get the number alone.
+    /// `node 2 (10.0.0.2:7401)`, or `db2 (node 2)` for a listed host. Readers who may not know addresses get
+    /// the number alone.
     func name(_ node: NodeView) -> String {
+        if let host = view.hostName(of: node.id) { return "\(host) (node \(id(node)))" }
         let address = node.address
         return "node \(id(node))"
             + (isOneProcess || address.isEmpty ? "" : " (\(address))")
     }
 
     /// The same at the beginning of a sentence.
-    func title(_ node: NodeView) -> String { "N" + name(node).dropFirst() }
+    func title(_ node: NodeView) -> String {
+        view.hostName(of: node.id) == nil ? "N" + name(node).dropFirst() : name(node)
+    }
 
     /// Where commands about the node run.
     func host(_ node: NodeView) -> String {
@@ -167,19 +172,25 @@ package struct ClusterExamination {
             let missing = majority - answeringVoters
             let upgrade = LinkText.restartAdvice(for: voters.filter(\.hasRetiredProtocol).map(\.id))
             let down = voters.first { upgrade == nil && !$0.isReachable && !isKeptOut($0) }
-            let remedy =
-                upgrade.map(LinkText.sentence)
-                ?? "Start \(missing) more. If the nodes are running, this gateway is cut off from "
-                + "them, and other gateways may still accept events." + majorityRecovery
+            let lost = voters.filter { $0.volume != nil }
+            let start =
+                voters.count - lost.count < majority
+                ? "Mount the missing volumes, if they still exist."
+                : "Start \(missing) more. If the nodes are running, this gateway is cut off from "
+                    + "them, and other gateways may still accept events."
+            let remedy = upgrade.map(LinkText.sentence) ?? start + majorityRecovery
+            let safety =
+                lost.isEmpty
+                ? "Acknowledged events are safe on the nodes' disks."
+                : "The last acknowledged events may be only on the missing volumes of "
+                    + "\(view.names(lost.map(\.id))), or in a backup."
             findings.append(
                 Finding(
                     .noMajority,
                     problem: "No events are accepted: \(count) "
                         + (answeringVoters == 1 ? "answers" : "answer")
                         + ", and \(majority) are needed.",
-                    meaning:
-                        "Acknowledged events are safe on the nodes' disks. Clients must post "
-                        + "refused events again. " + remedy,
+                    meaning: "\(safety) Clients must post refused events again. \(remedy)",
                     host: down.map(host),
                     step: down == nil ? .init(command: "") : installation.systemctl("start", .node))
             )
@@ -189,8 +200,9 @@ package struct ClusterExamination {
             findings.append(
                 Finding(
                     .leaderNotServing, node: "\(leader)",
-                    problem: "No events are accepted: node \(leader) is the leader, but is not "
-                        + "ready yet.",
+                    problem:
+                        "No events are accepted: \(view.names([leader])) is the leader, but is "
+                        + "not ready yet.",
                     meaning:
                         "After starting, it must apply its log first: APPLIED shows the progress. "
                         + "Nothing is lost.",
@@ -234,12 +246,6 @@ package struct ClusterExamination {
                 "Events are accepted. The cluster can tolerate the loss of "
                     + "\(Counted.text(spare, "more node"))."
             }
-        if isKeptOut(node) {
-            return findings.append(
-                Finding(
-                    .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
-                    meaning: meaning + " Its host runs, but takes no part.", command: ""))
-        }
         if node.isLinkRefused { return findings.append(refused(node, meaning: meaning)) }
         let replacement =
             !view.isServe || view.isOneProcess || !view.serves
@@ -253,13 +259,6 @@ package struct ClusterExamination {
                 .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
                 meaning: meaning + clientsSentence + LinkText.lastAttempt(node) + replacement,
                 host: host(node), step: installation.restart(.node)))
-    }
-
-    /// Whether another finding says why the node's host takes no part, so that a restart is no remedy.
-    private func isKeptOut(_ node: NodeView) -> Bool {
-        (view.setupFindings + view.findingsOfHosts).contains {
-            $0.kind == .hostNotJoined && $0.subject == host(node)
-        }
     }
 
     private var clientsSentence: String {

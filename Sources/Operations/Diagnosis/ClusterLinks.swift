@@ -50,8 +50,8 @@ extension ClusterExamination {
     func cutOff(_ node: NodeView) -> Finding {
         let missed = node.doesNotHear
         let missing = view.nodes.filter { $0.doesNotHear.contains(node.id) }.map(\.id)
-        var details = missed.isEmpty ? "" : " It does not hear \(LinkText.nodes(missed))."
-        if !missing.isEmpty { details += " It is not heard by \(LinkText.nodes(missing))." }
+        var details = missed.isEmpty ? "" : " It does not hear \(view.names(missed))."
+        if !missing.isEmpty { details += " It is not heard by \(view.names(missing))." }
         return Finding(
             .nodeCutOff, node: id(node),
             problem: "\(title(node)) answers the gateway, but not the leader." + details,
@@ -78,7 +78,10 @@ extension ClusterExamination {
             guard first.answersLeader != false, second.answersLeader != false,
                 !first.refusedDisks.contains(second.id), !second.refusedDisks.contains(first.id)
             else { continue }
-            let phrases = LinkText.cuts(among: [first, second])
+            let phrases = LinkText.cuts(among: [first, second], in: view)
+            let phrase =
+                phrases.count == 1
+                ? phrases[0] : "\(view.names([first.id, second.id])) do not hear each other"
             let effect =
                 first.isVoter == false || second.isVoter == false
                 ? "A learner gets no events while it cannot reach the leader."
@@ -86,9 +89,8 @@ extension ClusterExamination {
             findings.append(
                 Finding(
                     .linkDown, node: "\(first.id)", subject: "\(second.id)",
-                    problem: phrases.count == 1
-                        ? LinkText.sentence(phrases[0])
-                        : "Nodes \(first.id) and \(second.id) do not hear each other.",
+                    problem: view.hostName(of: first.id) == nil
+                        ? LinkText.sentence(phrase) : phrase + ".",
                     meaning: effect + toleranceSentence + " Check the network between them.",
                     host: host(first), step: installation.journal(.node)))
         }

@@ -42,10 +42,12 @@ package enum LinkText {
     package static func noService(_ view: ClusterView) -> String {
         if let exclusion = view.exclusion { return exclusion.phrase }
         if let leader = view.unreachedLeader {
-            return "node \(leader) leads, and this gateway does not reach it"
+            return "\(view.names([leader])) leads, and this gateway does not reach it"
         }
         if view.serves, view.isFounding { return ClusterView.foundingPhrase }
-        if let leader = view.leader { return "node \(leader) leads, and does not serve yet" }
+        if let leader = view.leader {
+            return "\(view.names([leader])) leads, and does not serve yet"
+        }
         let reached = view.voters.count(where: \.isReachable)
         guard reached == view.voters.count else {
             return "this gateway reaches \(reached) of \(Counted.text(view.voters.count, "node")), "
@@ -63,13 +65,13 @@ package enum LinkText {
         case true?: "the cluster survives the loss of any one node"
         case false?:
             "the cluster does not survive the loss of "
-                + nodes(view.criticalNodes ?? [], joinedBy: "or")
+                + view.names(view.criticalNodes ?? [], joinedBy: "or")
         case nil: "it is unknown whether the cluster survives the loss of a node"
         }
     }
 
     /// Describes the broken links between nodes. Nodes that miss the same peers share a phrase.
-    package static func cuts(among chosen: [NodeView]) -> [String] {
+    package static func cuts(among chosen: [NodeView], in view: ClusterView) -> [String] {
         let ids = chosen.map(\.id)
         var groups: [(receivers: [UInt64], senders: [UInt64])] = []
         for node in chosen {
@@ -81,8 +83,8 @@ package enum LinkText {
             }
         }
         return groups.map {
-            "\(nodes($0.receivers)) \($0.receivers.count == 1 ? "does" : "do") not hear "
-                + nodes($0.senders)
+            "\(view.names($0.receivers)) \($0.receivers.count == 1 ? "does" : "do") not hear "
+                + view.names($0.senders)
         }
     }
 

@@ -29,12 +29,13 @@ struct MemberFindings {
         let remedy: (advice: String, host: String?, command: String) =
             if let learner, learner.isInvited {
                 (
-                    "Node \(learner.id) gets its vote when it has joined and caught up.", nil,
+                    "\(view.title(of: learner.id)) gets its vote when it has joined and caught up.",
+                    nil,
                     examination.daybook("member list")
                 )
             } else if let learner {
                 (
-                    "Node \(learner.id) has no vote yet.", nil,
+                    "\(view.title(of: learner.id)) has no vote yet.", nil,
                     examination.daybook("member promote \(learner.id)")
                 )
             } else if view.isServe {
@@ -44,7 +45,7 @@ struct MemberFindings {
             }
         return Finding(
             .voterMissing,
-            problem: "The cluster has only two voters, \(LinkText.nodes(voters.map(\.id))).",
+            problem: "The cluster has only two voters, \(view.names(voters.map(\.id))).",
             meaning: "If either fails, writes stop, so two are less available than one. "
                 + remedy.advice, host: remedy.host, command: remedy.command)
     }

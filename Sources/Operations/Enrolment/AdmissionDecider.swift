@@ -57,12 +57,15 @@ package struct AdmissionDecider: Sendable {
     /// Sentences that say why a host takes no part, by its name. Followers leave them to the leader.
     package private(set) var problems: [String: String] = [:]
     /// Whether rule 4 applies.
-    package private(set) var isContested: Bool = false
+    private var isContested: Bool = false
 
     package init(bugs: PlantedBugs = PlantedBugs()) { self.bugs = bugs }
 
     /// Whether the next `decide` reads its `lastRemoval`.
     package var needsLastRemoval: Bool { !suspects.isEmpty }
+
+    /// Whether the leader has been missing for longer than an election takes.
+    package var lacksLeader: Bool { leaderlessRounds > Self.electionRounds }
 
     /// Returns the hosts to invite. Report each result with `note`.
     package mutating func decide(
@@ -77,9 +80,7 @@ package struct AdmissionDecider: Sendable {
                 !$0.isVacant && $0 != host.volume && $0 != .store(.unknown)
             }
         leaderlessRounds = cluster.leader == .absent ? leaderlessRounds + 1 : 0
-        guard cluster.leader == .thisHost || leaderlessRounds > Self.electionRounds else {
-            return []
-        }
+        guard cluster.leader == .thisHost || lacksLeader else { return [] }
         var mayRemove =
             lastRemoval.map { $0.advanced(byMicroseconds: Self.removalPauseMicroseconds) <= now }
             ?? true
@@ -134,9 +135,8 @@ package struct AdmissionDecider: Sendable {
         _ cluster: ClusterSnapshot
     ) -> String? {
         if cluster.leader == .absent {
-            return "\(host.name) finds no leader to invite it. Start the other hosts on their "
-                + "volumes. If a majority of the volumes is lost, run `daybook restore` on a "
-                + "remaining one"
+            return
+                "\(host.name) finds no leader to invite it. If its volume still exists, mount that"
         }
         guard host.hosts.contains(host.name) else {
             return
@@ -166,6 +166,10 @@ package struct AdmissionDecider: Sendable {
         case .answered(let message) where message.volume == own:
             member != nil
                 ? nil : "\(name) has the volume of a removed member. Give it an empty one."
+        case .answered(let message) where message.volume != .store(.unknown) && message.isFounding:
+            "\(name) has the store of another cluster, as after a restore, and takes no events. To keep "
+                + "this cluster, give \(name) an empty volume. To change to that one, stop all other "
+                + "hosts, keep copies of their volumes for `daybook recover`, and give them empty ones."
         case .answered(let message) where message.volume != .store(.unknown) && !leads:
             "\(name) has the store of another cluster, as after a restore. If `daybook status` there "
                 + "takes events, this host's volume is the outdated one. Keep a copy of it for "

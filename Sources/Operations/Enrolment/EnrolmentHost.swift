@@ -44,6 +44,8 @@ package struct EnrolmentHost: Sendable {
     package var process: Identifier
     package var volume: VolumeState = .empty
     package var isFounding: Bool = false
+    /// nil unless the host is vacant, or has been without a leader for longer than an election takes.
+    package var report: CopyReport?
     /// The offers by the name of their host.
     package var offers: [String: Offer] = [:]
 
@@ -67,6 +69,7 @@ package struct EnrolmentHost: Sendable {
     package func response(to bytes: [UInt8], salt: [UInt8]) -> [UInt8]? {
         guard let request = open(bytes, label: Self.requestLabel) else { return nil }
         var response = message(to: request.sender, nonce: request.nonce)
+        if request.release == release { response.report = report }
         if request.addressee == name, request.list == list, let offer = offers[request.sender],
             offer.process == request.process
         {

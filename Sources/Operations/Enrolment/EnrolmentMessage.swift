@@ -4,7 +4,7 @@ package import Records
 /// The contents of a listed host's data directory.
 package enum VolumeState: Equatable, Sendable {
     case empty
-    /// The backups show that a cluster has existed. `newest` is a time in RFC 3339, or empty if unknown.
+    /// Backups show that a cluster has existed, or cannot be read. Only release 0.7.0 fills in `newest`.
     case emptyWithBackups(newest: String)
     /// A join was interrupted before the node had a log.
     case joining
@@ -37,6 +37,8 @@ package struct EnrolmentMessage: Equatable, Sendable {
     package var invitation: String = ""
     /// The reason why the addressee gets no invitation, or empty.
     package var obstacle: String = ""
+    /// Only responses to a host of the same release have this, because 0.7.0 refuses further bytes.
+    package var report: CopyReport?
 
     package init() {}
 
@@ -62,6 +64,18 @@ package struct EnrolmentMessage: Equatable, Sendable {
         for text in [sender, addressee, release, invitation, obstacle, volume.newestBackup] {
             bytes.append(counted: text)
         }
+        guard let report else { return bytes }
+        bytes.append(counted: report.restoreFlags)
+        bytes.append(littleEndian: UInt32(report.copies.count))
+        for copy in report.copies {
+            bytes.append(copy.kind.rawValue)
+            for number in [copy.cluster.high, copy.cluster.low, copy.nextSequence] {
+                bytes.append(littleEndian: number)
+            }
+            bytes.append(littleEndian: UInt64(bitPattern: copy.time.microseconds))
+            bytes.append(counted: copy.place)
+            bytes.append(counted: copy.problem)
+        }
         return bytes
     }
 
@@ -84,6 +98,29 @@ package struct EnrolmentMessage: Equatable, Sendable {
         ]
         guard Int(head[1]) < volumes.count else { throw ByteDefect(offset: 1) }
         (message.volume, message.isFounding) = (volumes[Int(head[1])], head[2] == 1)
+        if cursor.remaining > 0 { message.report = try decodeReport(bytes, &cursor) }
         return message
+    }
+
+    private static func decodeReport(_ bytes: Span<UInt8>, _ cursor: inout ByteCursor)
+        throws(ByteDefect) -> CopyReport
+    {
+        let flags = try cursor.text(bytes)
+        let count: UInt32 = try cursor.integer(bytes)
+        var copies: [LogCopy] = []
+        while copies.count < count {
+            guard let kind = LogCopy.Kind(rawValue: try cursor.integer(bytes)) else {
+                throw ByteDefect(offset: cursor.offset - 1)
+            }
+            let cluster = Identifier(
+                high: try cursor.integer(bytes), low: try cursor.integer(bytes))
+            let end: UInt64 = try cursor.integer(bytes)
+            let time = Timestamp(microseconds: Int64(bitPattern: try cursor.integer(bytes)))
+            var copy = LogCopy(kind, at: try cursor.text(bytes))
+            (copy.cluster, copy.nextSequence, copy.time) = (cluster, end, time)
+            copy.problem = try cursor.text(bytes)
+            copies.append(copy)
+        }
+        return CopyReport(copies, restoreFlags: flags)
     }
 }

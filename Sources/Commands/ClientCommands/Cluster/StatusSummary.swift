@@ -29,7 +29,7 @@ enum StatusSummary {
                 "\(node.id)", node.address, summary.state, summary.position,
                 summary.space ?? "-",
             ])
-            if let note = summary.note { notes += "Node \(node.id): \(note)\n" }
+            if let note = summary.note { notes += "\(view.title(of: node.id)): \(note)\n" }
         }
         return table.text() + notes
     }

@@ -20,7 +20,8 @@ struct HostAdmission: Sendable {
     private let root: String
     private let node: NodeID
     private let cluster: Identifier
-    private let isRestored: Bool
+    private let foundedAt: Timestamp
+    private let survey: CopySurvey
     private let local: LocalServer
     private let log: ServerLog = .init(source: "host")
     private var decider: AdmissionDecider = .init()
@@ -30,10 +31,14 @@ struct HostAdmission: Sendable {
     private var markPath: String { "\(root)/\(StoredFile.newClusterName)" }
     private var token: HostToken { HostToken(root: root) }
 
-    init(_ list: HostList, root: String, node: NodeID, local: LocalServer) throws {
+    init(_ list: HostList, root: String, node: NodeID, local: LocalServer, survey: CopySurvey)
+        throws
+    {
         let file = try GenesisFile(reading: "\(root)/\(StoredFile.genesisName)")
         (self.list, self.root, self.node, self.local) = (list, root, node, local)
-        (cluster, isRestored) = (file.genesis.clusterID, file.restore != nil)
+        (cluster, foundedAt, self.survey) = (
+            file.genesis.clusterID, file.entry.header.timestamp, survey
+        )
         status = Locked(EnrolmentStatus(route: list.makeRoute(volume: .store(cluster))))
         status.withLock {
             $0.isFounding = SmallFile.exists(markPath)
@@ -86,9 +91,7 @@ struct HostAdmission: Sendable {
                 try invite(guest)
             } catch { decider.note(guest, obstacle: "\(list.own) cannot invite it: \(error)") }
         }
-        if isRestored, decider.isContested {
-            unreadiness = "this host was restored, and another one still has the old store"
-        }
+        publishCopies(view, snapshot, of: host, replies)
         let offers = decider.offers
         status.withLock {
             $0.route?.host.offers = offers
@@ -96,6 +99,35 @@ struct HostAdmission: Sendable {
         }
         return unreadiness == nil && !SmallFile.exists(markPath) && decider.problems.isEmpty
             && replies.values.allSatisfy { $0.message?.volume == host.volume }
+    }
+
+    /// Tells the status which members have lost their store and, without a leader, which copies exist.
+    private func publishCopies(
+        _ view: ClusterView, _ snapshot: ClusterSnapshot, of asker: EnrolmentHost,
+        _ replies: [String: EnrolmentReply]
+    ) {
+        var volumes: [UInt64: String] = [:]
+        for member in snapshot.members {
+            guard let volume = replies[member.host]?.message?.volume, volume != asker.volume,
+                volume != .store(.unknown)
+            else { continue }
+            volumes[UInt64(member.id.value)] =
+                volume.isVacant ? NodeView.emptyVolume : NodeView.foreignVolume
+        }
+        var store = LogCopy(.store, at: root)
+        (store.cluster, store.time) = (cluster, foundedAt)
+        if let own = view.node(UInt64(node.value)), own.isReachable {
+            store.nextSequence = own.nextSequence
+        } else {
+            store.problem = "is not open yet"
+        }
+        var host = asker
+        host.report = decider.lacksLeader ? survey.report(store: store) : nil
+        let (report, advice) = (host.report, KnownCopies(host, replies: replies)?.advice)
+        status.withLock {
+            $0.route?.host.report = report
+            ($0.volumes, $0.restoreAdvice) = (volumes, advice)
+        }
     }
 
     /// Removes the mark of a new cluster once it is outdated, and gives a new volume its token.
@@ -130,26 +162,26 @@ struct HostAdmission: Sendable {
         return (try HostClient(address: own.authority, pin: pin, token: text), pin)
     }
 
-    /// The log is read again only if the known removal is too old to prevent another.
+    /// The log is read again only if the known removal is too old to prevent another. Removals from
+    /// before a restore were those of another cluster.
     private mutating func readLastRemoval(now: Timestamp) throws -> Timestamp? {
         let since = now.advanced(byMicroseconds: -AdmissionDecider.removalPauseMicroseconds)
         if let lastRemoval, lastRemoval > since { return lastRemoval }
         let client = try connect().client
-        lastRemoval = try token.advising(client.removals).map(\.time).max()
+        lastRemoval = try token.advising(client.removals).map(\.time).filter { $0 > foundedAt }
+            .max()
         return lastRemoval
     }
 
     private mutating func invite(_ guest: AdmissionDecider.Guest) throws {
         let (client, pin) = try connect()
         let members = try token.advising { try client.members() }
-        let nodePort = HostNetwork.port(of: list.nodeListen) ?? list.port + 1
-        let address = SetupHosts.endpoint(list.own, port: nodePort)
-        if members.count == 1, members[0].address != address {
-            try client.post("members/move", node: node, ["address": address])
+        if members.count == 1, members[0].address != list.nodeAddress {
+            try client.post("members/move", node: node, ["address": list.nodeAddress])
         }
         var issuer = try InvitationIssuer(
             client, cluster: cluster, gateway: SetupHosts.endpoint(list.own, port: list.port),
-            pin: pin, nodePort: nodePort, key: JoinArchive.invitationKey(in: root))
+            pin: pin, nodePort: list.nodePort, key: JoinArchive.invitationKey(in: root))
         if let lost = guest.lostNode {
             let tokens: [String] = try client.remove(lost)
             replacement = (SetupFindings.replaced(guest.name, node: lost.value), .now)

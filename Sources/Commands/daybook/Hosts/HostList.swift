@@ -53,6 +53,12 @@ struct HostList: Sendable {
         secret = try Self.secret(arguments)
     }
 
+    /// The port of every host's node.
+    var nodePort: UInt16 { HostNetwork.port(of: nodeListen) ?? port + 1 }
+    var nodeAddress: String { SetupHosts.endpoint(own, port: nodePort) }
+    /// The value of `--members` for a cluster that begins on this host.
+    var soleMember: String { "1=\(nodeAddress)" }
+
     /// The route that answers for this host; nil without the secret.
     func makeRoute(volume: VolumeState) -> EnrolmentRoute? {
         guard let secret else { return nil }
@@ -62,8 +68,11 @@ struct HostList: Sendable {
         return EnrolmentRoute(host, seed: RandomBytes.makeSeed())
     }
 
+    /// A host that serves answers on its gateway's port, and one that waits on its node's.
     func makeClient() -> EnrolmentClient {
-        EnrolmentClient { [port] in SetupHosts.endpoint($0, port: port) }
+        EnrolmentClient { [ports = [port, nodePort]] name in
+            ports.map { SetupHosts.endpoint(name, port: $0) }
+        }
     }
 
     /// The part of `ClusterView.sharedSettings`. Its few bits of a hash do not help to find the secret.

@@ -29,6 +29,9 @@ enum RestoreCommand {
                 DAYBOOK_BACKUP_SECRET or the cluster's secret. With --until TIME, the command chooses
                 among dated backups.
 
+                With DAYBOOK_CLUSTER_HOSTS set, give only DIR: the command replaces this host's store, and
+                keeps the tokens unless --keep-tokens=false. The server of an empty host may keep running.
+
                 If a cluster has lost most of its nodes for good, DIR can also be the data directory of
                 a surviving node, which must be stopped. --genesis, --node and --members are for
                 restoring to several nodes.
@@ -70,7 +73,8 @@ enum RestoreCommand {
             ], run: run)
     ]
 
-    static func run(_ arguments: Arguments) throws -> ExitCode {
+    static func run(_ words: Arguments) throws -> ExitCode {
+        let arguments = try ListedRestore.completing(words)
         guard let given = arguments.value("data") else { throw UsageError("--data is missing") }
         let node = NodeID(UInt32(try arguments.number("node", in: 1...UInt64(UInt32.max)) ?? 1))
         let replacement = try replacement(of: given, arguments)
@@ -128,7 +132,7 @@ enum RestoreCommand {
             aside.map {
                 "the old store is in \($0). Erasures do not reach it: remove it once you have what you need from it\(Installation.local.isContainer ? "." : "")\(Installation.local.deletionHint)\n"
             },
-            replacement.map { _ in "next: start Daybook\n" },
+            replacement.map { _ in ListedRestore.nextStep(isRehearsal: isRehearsal) },
         ]
         StandardStream.output.write(
             text(restored, genesis, root, files, node) + lines.compactMap(\.self).joined()
@@ -175,6 +179,10 @@ enum RestoreCommand {
             var named = try GenesisFile(file.entry, restore: restored.name)
             named.isRehearsal = isRehearsal
             try named.write(to: genesisPath)
+            // Whichever settings this command has seen, a listed host treats the store as a founding.
+            if !isRehearsal, file.genesis.members.count == 1 {
+                try SmallFile.writeDurably("\(data)/\(StoredFile.newClusterName)", [])
+            }
         }
         try LogKeyFile.copy(beside: genesisPath, to: data)
         do throws(DiskError) {

@@ -21,6 +21,7 @@ final class StoreReplacement {
     /// The directory that `serve --data` names.
     let root: String
     private let old: StoreDirectory?
+    private let volumeLock: VolumeLock?
     private var lock: FileLock?
     private var isBuilding: Bool = false
     private let hasMembers: Bool
@@ -62,6 +63,7 @@ final class StoreReplacement {
     /// `hasMembers`: the command names the new cluster's nodes.
     init(_ data: String, hasMembers: Bool) throws {
         self.hasMembers = hasMembers
+        volumeLock = try VolumeLock.take(data)
         switch try StoreLayout(data) {
         case .missing(let problem) where problem.isUnmounted:
             throw CommandFailure(.local, problem.text)

@@ -1,19 +1,21 @@
 import Bytes
 import CommandLine
 import Diagnosis
+import Enrolment
 import Linux
+import Records
 import Server
 import StoreCommands
 
-/// The directories in which a host of `serve` keeps its backups. Backups beside an empty data directory
+/// The directories and buckets in which a host of `serve` keeps its backups. Backups beside an empty data directory
 /// show that a store was lost or is not mounted, so such a host founds none.
-struct HostBackups {
+struct HostBackups: Sendable {
     private static let standardDirectory: String = "/var/backups/daybook"
     /// Bytes of the timer's settings. A longer file is ignored.
     private static let settingsLimit: Int = 64 * 1_024
 
     private let root: String
-    private let directories: [String]
+    let places: [String]
 
     /// The directory of the package's timer.
     static var timerDirectory: String {
@@ -36,47 +38,62 @@ struct HostBackups {
         {
             directories += [Self.timerDirectory, standard]
         }
-        self.directories = directories.filter { !$0.isEmpty }
+        places = directories.filter { !$0.isEmpty }
     }
 
-    /// The first directory that has backups, or whose disk is not mounted; nil if there is none.
-    /// Throws if one cannot be read.
-    func find() throws -> String? {
-        try directories.first { directory in
-            guard let layout = try? StoreLayout(directory) else {
-                throw unknown("\(directory) cannot be read. Let the server's user read it")
+    /// The name of a place in messages. A bucket's URL as it was given may hold a password.
+    static func title(of place: String) -> String {
+        Bucket.isURL(place) ? (try? Bucket(place).url) ?? "the bucket" : place
+    }
+
+    /// The newest backup in a place; nil only if the place was read, and has no trace of one.
+    static func copy(at place: String) -> LogCopy? {
+        var copy = LogCopy(Bucket.isURL(place) ? .bucket : .directory, at: title(of: place))
+        do {
+            if copy.kind == .directory {
+                switch try StoreLayout(place) {
+                case .new: return nil
+                case .missing(let problem) where problem.isUnmounted:
+                    copy.problem = "is on a disk that is not mounted"
+                    return copy
+                default: break
+                }
+            } else if try BucketBackups(place).isEmpty {
+                return nil
             }
-            if case .new = layout { return false }
-            return true
+            guard let marker = try BackupMarker.newest(at: place) else {
+                throw NodeFailure("it has no complete backup")
+            }
+            (copy.cluster, copy.nextSequence) = (marker.clusterID, marker.nextSequence)
+            copy.time = RFC3339.timestamp(marker.createdAt) ?? .absent
+        } catch {
+            copy.problem = "cannot be read (\(error))"
         }
+        return copy
     }
 
     /// Throws, with the remedies, unless the host has no backups.
     func checkBeforeFounding() throws {
-        guard let directory = try find() else { return }
-        if case .missing(let problem) = try StoreLayout(directory), problem.isUnmounted {
-            throw unknown("the disk of \(directory) is not mounted. Mount it")
+        guard let copy = places.compactMap(Self.copy).first else { return }
+        let directory: String = copy.place
+        guard copy.problem.isEmpty else {
+            throw NodeFailure(
+                "\(root) has no store, and none is created while this host may have backups of one: "
+                    + "\(directory) \(copy.problem). Correct that, or name another place for the backups"
+            )
         }
-        let newest = NightlyBackup.newest(in: directory).map {
-            " until \($0.createdAt.prefix(19))Z"
-        }
+        let newest = " until \(RFC3339.text(copy.time).prefix(19))Z"
         let restore =
             "restore \(ShellWord.quoted(directory)) --data \(ShellWord.quoted(root)) "
             + "--replace --keep-tokens"
         let isContainer: Bool = Installation.local.isContainer
         throw NodeFailure(
-            "\(root) has no store, but \(directory) has backups\(newest ?? ""), so no new store is "
+            "\(root) has no store, but \(directory) has backups\(newest), so no new store is "
                 + "created. If the store is on another disk or volume, mount that at \(root). "
                 + "If it is lost, run `daybook \(restore)`"
                 + (isContainer ? " in a container with the same volumes" : "")
                 + ", unless other hosts of its cluster still run: then let this host join them again. "
                 + "To start without the old events, move everything in \(directory) elsewhere"
                 + (isContainer ? ", or mount a new volume there" : ""))
-    }
-
-    private func unknown(_ cause: String) -> NodeFailure {
-        NodeFailure(
-            "\(root) has no store, and none is created while this host may have backups of one: "
-                + "\(cause), or name another directory for the backups")
     }
 }

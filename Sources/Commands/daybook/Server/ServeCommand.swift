@@ -19,6 +19,7 @@ struct ServeCommand {
     private let local: LocalServer
     private let admission: HostAdmission?
     private let backup: NightlyBackup?
+    private let volumeLock: VolumeLock?
 
     static func run(_ arguments: Arguments) throws {
         let greeting = ServeGreeting(
@@ -52,22 +53,32 @@ struct ServeCommand {
         let backsUp = arguments.value(NightlyBackup.flag.name) != nil
         local = LocalServer(fallback: backsUp ? "\(directory)/address" : nil)
         backup = try NightlyBackup(arguments, addressFile: local.path)
-        let founds = try flags.hostList.map { [local] in
-            try VacantVolume.fill($0, arguments, signals, local)
+        let listed = flags.hostList.map { [directory] in
+            (list: $0, survey: CopySurvey($0, root: directory, arguments))
         }
+        let filled = try listed.map { [local] in
+            try VacantVolume.fill($0.list, arguments, signals, local, $0.survey)
+        }
+        let founds = filled?.founds
+        volumeLock = filled?.lock
         store = try StartCheck.prepareServe(directory, isMember: isMember && founds != true) {
             [directory, flags] in
-            try HostBackups(root: directory, arguments).checkBeforeFounding()
+            if founds == nil { try HostBackups(root: directory, arguments).checkBeforeFounding() }
             guard Installation.local.isContainer, flags.plainHTTP == .refused else { return }
             try PlainHTTP.mark(directory)
+        }
+        // A restored server without a list takes events alone. A mark that stays only delays its growth.
+        if listed == nil {
+            try? SmallFile.removeDurably("\(directory)/\(StoredFile.newClusterName)")
         }
         certificates = HostCertificates(data: directory)
         renewal = try CertificateRenewal(
             certificates, names: certifiedNames, node: isMember ? store.node : nil,
             external: flags.configuredWeb, listed: flags.hostList?.names ?? [],
             local: flags.localNames)
-        admission = try flags.hostList.map { [directory, store, local] in
-            try HostAdmission($0, root: directory, node: store.node, local: local)
+        admission = try listed.map { [directory, store, local] in
+            try HostAdmission(
+                $0.list, root: directory, node: store.node, local: local, survey: $0.survey)
         }
     }
 
@@ -112,7 +123,7 @@ struct ServeCommand {
             }
         }
         // The handler of SIGHUP keeps the server published.
-        withExtendedLifetime(signals) {}
+        withExtendedLifetime((signals, volumeLock)) {}
     }
 
     private func gateway() throws -> GatewayConfiguration {

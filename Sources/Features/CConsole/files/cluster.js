@@ -109,7 +109,7 @@ function taskItem(task) {
   const { finding = "", problem, meaning, host, command } = task;
   const page = PAGES.find(({ prefix, permission }) => finding.startsWith(prefix) && may(permission));
   return make("li", { "data-finding": finding }, make("i", { class: `dot ${dotStyle(task)}` }),
-    make("span", null, make("b", null, problem), meaning && [" ", ...withCode(meaning)],
+    make("span", null, make("b", null, withCode(problem)), meaning && [" ", ...withCode(meaning)],
       command && !(page && finding.startsWith("notifications-")) && [host ? ` On ${host}, run ` : " Run ", make("code", null, command), "."],
       page && [" ", make("a", { href: page.href, "data-key": finding }, "Show details")]));
 }

@@ -13,7 +13,13 @@ export const summaryOf = (cluster) => cluster.summary ?? { headline: acceptsEven
  * @param {Row} cluster @returns {Row[]}
  */
 export function tasks({ findings, warnings = [], nodes }) {
-  return [...nodes.length === 1 ? findings.map(withoutNode) : findings, ...warnings.map((/** @type {string} */ problem) => ({ problem }))];
+  return [...nodes.length === 1 ? findings.map(withoutNode) : findings, ...warnings.map(warningTask)];
+}
+
+/** @param {string} text whose first sentence states the problem */
+function warningTask(text) {
+  const [problem, ...meaning] = text.split(/(?<=\.) (?=[A-Z`])/);
+  return { problem, meaning: meaning.join(" ") };
 }
 
 /**
@@ -21,8 +27,8 @@ export function tasks({ findings, warnings = [], nodes }) {
  * @param {Row} finding
  */
 function withoutNode(finding) {
-  // A backup may run on another host.
-  if (finding.finding.startsWith("backup-")) return finding;
+  // A backup and an old cluster may run on other hosts.
+  if (/^(backup-|old-cluster-runs)/.test(finding.finding)) return finding;
   const problem = finding.problem.replace(/\b([Nn])ode \d+( \(\S+\))?/, (/** @type {string} */ name) => (name[0] === "N" ? "The server" : "the server"));
   return { ...finding, problem, host: finding.host && "the server" };
 }

@@ -116,11 +116,14 @@ extension ClusterExamination {
                 " Only if they are lost for good, make a new cluster from a remaining node with "
                 + "`daybook restore`, which loses the events that it lacks."
         }
-        let guide =
-            installation.joinsByList
-            ? "the guide containers.md"
-            : "\"A majority is lost\" in \(Installation.guides)/members.md"
+        if let advice = view.restoreAdvice { return " " + advice }
+        guard !installation.joinsByList else {
+            return
+                " Only if they are lost for good, make a new cluster from the newest store or backup "
+                + "with `daybook restore`: see the guide containers.md."
+        }
         return " Only if they are lost for good, make a new cluster from this host with `daybook "
-            + "restore`, which may lose the last events: see \(guide)."
+            + "restore`, which may lose the last events: see \"A majority is lost\" in "
+            + "\(Installation.guides)/members.md."
     }
 }

@@ -41,19 +41,19 @@ package struct ClusterSummary: StatusObject {
                 ? ClusterView.foundingPhrase : isSingle ? "the disk is full" : "the disks are full"
         }
         if let leader = view.unreachedLeader {
-            return "this server cannot reach node \(leader), which leads the cluster"
+            return "this server cannot reach \(view.names([leader])), which leads the cluster"
         }
         if !view.nodes.contains(where: \.isReachable) { return "this server reaches no node" }
         if isSingle { return "the server is not ready yet" }
-        if let leader = view.leader { return "node \(leader) leads, but is not ready yet" }
-        let silent = view.nodes.filter { !$0.isReachable && !$0.awaitsJoin }.map(\.id)
+        if let leader = view.leader { return "\(view.names([leader])) leads, but is not ready yet" }
+        let silent = view.nodes.filter { !$0.isReachable && !$0.awaitsJoin }
         guard !silent.isEmpty else { return "the nodes have not chosen a leader" }
-        return "\(LinkText.nodes(silent)) \(silent.count == 1 ? "does" : "do") not answer"
+        return view.absence(of: silent, one: "does not answer", several: "do not answer")
     }
 
     private static func downNodes(_ view: ClusterView) -> String? {
-        let ids = view.nodes.filter(view.isDown).map(\.id)
-        return ids.isEmpty ? nil : "\(LinkText.nodes(ids)) \(ids.count == 1 ? "is" : "are") down"
+        let down = view.nodes.filter(view.isDown)
+        return down.isEmpty ? nil : view.absence(of: down, one: "is down", several: "are down")
     }
 
     private static func outlook(_ examination: ClusterExamination) -> String {
@@ -74,7 +74,7 @@ package struct ClusterSummary: StatusObject {
 
     private static func tolerance(_ view: ClusterView) -> String {
         if view.survivesNodeLoss == false {
-            let critical = LinkText.nodes(view.criticalNodes ?? [], joinedBy: "or")
+            let critical = view.names(view.criticalNodes ?? [], joinedBy: "or")
             return "If \(critical) fails, Daybook stops accepting events."
         }
         if view.clients?.state == .failing {

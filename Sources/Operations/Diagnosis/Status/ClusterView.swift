@@ -40,6 +40,8 @@ package struct ClusterView: StatusObject {
     /// Whether the hosts of `--cluster-hosts` refuse events until three of them vote.
     package var isFounding: Bool = false
     package var setupFindings: [Finding] = []
+    /// Without a leader: the copies of the log that the listed hosts know, and how to restore the newest.
+    package var restoreAdvice: String?
     package var clients: ClientsView?
     /// The problems that the other hosts find in their own gateways.
     package var findingsOfHosts: [Finding] = []
@@ -113,6 +115,7 @@ package struct ClusterView: StatusObject {
         coder.optional("host_excluded", &exclusion)
         coder.member("founding", &isFounding, unless: false)
         coder.member("setup_findings", &setupFindings, unless: [])
+        coder.optional("restore_advice", &restoreAdvice)
         coder.optional("clients", &clients)
         coder.member("findings_of_hosts", &findingsOfHosts, unless: [])
         coder.member("open_problems", &openProblems, unless: [])

@@ -3,6 +3,8 @@ import Times
 
 /// A node's state and position in the words of the Cluster tab and of `daybook status`.
 package struct NodeSummary: StatusObject {
+    /// The name of a listed host.
+    package var name: String?
     package var state: String = ""
     package var position: String = ""
     /// A sentence that explains an unusual state or an unknown position.
@@ -13,6 +15,7 @@ package struct NodeSummary: StatusObject {
     package init() {}
 
     package init(_ node: NodeView, in view: ClusterView) {
+        name = view.hostName(of: node.id)
         state = Self.state(node, view)
         position = Self.position(node, view)
         note = Self.note(node, view)
@@ -20,6 +23,7 @@ package struct NodeSummary: StatusObject {
     }
 
     package mutating func code(_ coder: inout some StatusCoder) {
+        coder.optional("name", &name)
         coder.member("state", &state)
         coder.member("position", &position)
         coder.optional("note", &note)
@@ -37,6 +41,9 @@ package struct NodeSummary: StatusObject {
 
     private static func state(_ node: NodeView, _ view: ClusterView) -> String {
         if node.awaitsJoin { return "Invited" }
+        if let volume = node.volume {
+            return volume == NodeView.emptyVolume ? "Empty" : "Other store"
+        }
         if !node.isReachable { return view.isDown(node) ? "Down" : "Not reached" }
         if node.id == view.leader { return "Leader" }
         if node.isCutOff { return "Cut off" }
@@ -45,6 +52,7 @@ package struct NodeSummary: StatusObject {
     }
 
     private static func position(_ node: NodeView, _ view: ClusterView) -> String {
+        if node.volume != nil { return "Has no events of this cluster" }
         guard let lag = view.confirmedLag(of: node) else { return "Position unknown" }
         guard view.hasAllEvents(node) else {
             return "\(Counted.text(lag, "log entry", "log entries")) behind"
@@ -55,6 +63,7 @@ package struct NodeSummary: StatusObject {
 
     private static func note(_ node: NodeView, _ view: ClusterView) -> String? {
         if node.awaitsJoin { return "It has not joined yet." }
+        if node.volume != nil { return "It runs, but takes no part." }
         guard node.isReachable else {
             if view.isRunning(node) { return "Other nodes still reach it." }
             guard let silence = node.silentMilliseconds else {

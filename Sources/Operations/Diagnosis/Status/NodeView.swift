@@ -29,6 +29,9 @@ package struct NodeView: StatusObject {
         }
     }
 
+    package static let emptyVolume: String = "empty"
+    package static let foreignVolume: String = "other-cluster"
+
     package var id: UInt64 = 0
     /// Empty for a reader who may not see addresses.
     package var address: String = ""
@@ -81,6 +84,8 @@ package struct NodeView: StatusObject {
     package var linkError: String?
     /// Whether a program answered that attempt, and TLS or the greeting failed.
     package var isLinkRefused: Bool = false
+    /// `emptyVolume` or `foreignVolume`, if its listed host has answered that it lacks this node's store.
+    package var volume: String?
     /// Whether a new cluster, which was restored from this one, has answered at its address.
     package var wasRestored: Bool = false
     /// The hosts of the cluster that this one was restored from, which have just connected to the node.
@@ -136,6 +141,7 @@ package struct NodeView: StatusObject {
         coder.member("invited", &isInvited, unless: false)
         coder.optional("link_error", &linkError)
         coder.member("link_refused", &isLinkRefused, unless: false)
+        coder.optional("volume", &volume)
         coder.member("restored_as_new_cluster", &wasRestored, unless: false)
         coder.member("old_hosts", &oldHosts, unless: [])
         coder.member("restart_obstacles", &restartObstacles, unless: RestartObstacles())

@@ -193,7 +193,7 @@ struct StopAssessment {
     }
 
     private func linkProblems(among fit: [NodeView], in view: ClusterView) -> [Reason] {
-        var found = LinkText.cuts(among: fit).map {
+        var found = LinkText.cuts(among: fit, in: view).map {
             Reason(name: "link-down", text: LinkText.sentence($0))
         }
         if view.leader == target, let unknown = LinkText.unknownLinks(view) {

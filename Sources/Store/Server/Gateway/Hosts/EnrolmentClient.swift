@@ -9,10 +9,10 @@ import Records
 /// any certificate will do.
 package struct EnrolmentClient: Sendable {
     private let names: AddressBook = .init()
-    private let address: @Sendable (String) -> String
+    private let addresses: @Sendable (String) -> [String]
 
-    /// `address` gives the `HOST:PORT` of a host's gateway.
-    package init(address: @escaping @Sendable (String) -> String) { self.address = address }
+    /// `addresses` gives each `HOST:PORT` at which a host may answer, the usual one first.
+    package init(addresses: @escaping @Sendable (String) -> [String]) { self.addresses = addresses }
 
     /// Asks all at once, and blocks until each has responded or timed out.
     package func askOthers(as host: EnrolmentHost) -> [String: EnrolmentReply] {
@@ -25,23 +25,25 @@ package struct EnrolmentClient: Sendable {
     }
 
     private func ask(_ other: String, as host: EnrolmentHost) -> EnrolmentReply {
-        let candidates: [SocketAddress]
-        do {
-            candidates = try names.waitForAddresses(
-                of: address(other), nanoseconds: PortProbe.timeoutNanoseconds)
-        } catch { return .silent("has no address (\(error.reason))") }
+        var candidates: [SocketAddress] = []
+        for address in addresses(other) {
+            do {
+                candidates += try names.waitForAddresses(
+                    of: address, nanoseconds: PortProbe.timeoutNanoseconds)
+            } catch { return .silent("has no address (\(error.reason))") }
+        }
         let nonce = Identifier(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
         let body = host.request(
             to: other, nonce: nonce, salt: RandomBytes.make(count: SecretKey.nonceByteCount))
-        var reason = ""
+        var reason: String?
         for candidate in candidates {
             switch PortProbe(name: other, trusts: []).ask(candidate, enrolling: body) {
-            case .failure(let error): reason = "\(error)"
+            case .failure(let error): reason = reason ?? "\(error)"
             case .success(let reply):
                 return EnrolmentRoute.reply(
                     status: reply.head.status, reply.body, from: other, to: host, nonce: nonce)
             }
         }
-        return .silent("does not answer (\(reason))")
+        return .silent("does not answer (\(reason ?? "no address"))")
     }
 }

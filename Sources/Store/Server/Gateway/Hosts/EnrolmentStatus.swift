@@ -15,6 +15,10 @@ package struct EnrolmentStatus: Sendable {
     /// A reason for `/health/member` to fail that the node does not know.
     package var unreadiness: String?
     package var findings: [Finding] = []
+    /// The values for `NodeView.volume`, by the node's number.
+    package var volumes: [UInt64: String] = [:]
+    /// The value for `ClusterView.restoreAdvice`.
+    package var restoreAdvice: String?
 
     package init(route: EnrolmentRoute?) { self.route = route }
 

@@ -186,9 +186,16 @@ final class HostStanding {
 
     func complete(_ view: inout ClusterView, showsAddresses: Bool) {
         view.isFounding = isFounding
+        let listed = host.enrolment?.withLock { $0 }
+        for (index, node) in view.nodes.enumerated() where !node.isReachable {
+            guard let volume = listed?.volumes[node.id] else { continue }
+            view.nodes[index].volume = volume
+            // A waiting host answers on the node's port, so the link's error says nothing.
+            (view.nodes[index].linkError, view.nodes[index].isLinkRefused) = (nil, false)
+        }
         if showsAddresses {
-            view.setupFindings =
-                (host.enrolment?.withLock { $0.findings } ?? []) + host.setupFindings(view)
+            view.setupFindings = (listed?.findings ?? []) + host.setupFindings(view)
+            view.restoreAdvice = view.serves ? nil : listed?.restoreAdvice
         }
         let lacksPort = !host.isMember && !view.serves && view.voters.count > 1
         view.exclusion = lacksPort ? .noNodePort : exclusion
