@@ -1,3 +1,4 @@
+import Bytes
 import Enrolment
 import Records
 import Sampling
@@ -6,7 +7,8 @@ import Testing
 
 /// The list of copies, and the start of a restored store.
 struct RestoreAdviceTests {
-    private let (old, new) = (Identifier(high: 1, low: 1), Identifier(high: 2, low: 2))
+    private let old = Identifier(high: 1, low: 1)
+    private let new = Identifier(high: 2, low: 2)
     private let salt = [UInt8](repeating: 7, count: 12)
 
     private func host(

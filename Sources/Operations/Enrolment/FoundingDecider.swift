@@ -79,17 +79,18 @@ package struct FoundingDecider: Sendable {
         -> String
     {
         let messages = host.others.compactMap { replies[$0]?.message }
-        let advice = KnownCopies(host, replies: replies)?.advice
+        let copies = KnownCopies(host, replies: replies)
         if let stated = messages.first(where: { !$0.obstacle.isEmpty }) {
-            return stated.obstacle + (advice.map { " " + $0 } ?? "")
+            return stated.obstacle + (copies.map { " " + $0.advice } ?? "")
         }
         let facts = facts(host, replies)
-        guard let advice, messages.count == host.others.count,
-            messages.allSatisfy(\.volume.isVacant)
+        guard let copies, messages.count == host.others.count,
+            messages.allSatisfy({ $0.volume.isVacant && $0.release == host.release })
         else { return facts.joined(separator: "; ") }
         return (facts + ["no host has a store"]).joined(separator: "; ")
-            + ", and none is founded while an earlier cluster may exist. \(advice) To start without "
-            + "events, delete all volumes and backups"
+            + ", and none is founded while an earlier cluster may exist. \(copies.advice)"
+            + (copies.areAllUnread
+                ? "" : " To start without events, delete all volumes and backups")
     }
 
     private static func facts(_ host: EnrolmentHost, _ replies: [String: EnrolmentReply])

@@ -89,6 +89,9 @@ package struct KnownCopies {
         }
     }
 
+    /// Whether there are places that may have a copy, and none of them could be read.
+    var areAllUnread: Bool { !rows.isEmpty && newest == nil }
+
     /// Sentences that list the copies with their ends, and say how to restore the newest.
     package var advice: String {
         let newest = newest

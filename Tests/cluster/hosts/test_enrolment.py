@@ -1,5 +1,6 @@
 """`serve --cluster-hosts` with real processes. The area `containers` has the same with real engines."""
 
+import functools
 import json
 import shutil
 import socket
@@ -33,7 +34,7 @@ def form(hosts, **options):
 def test_hosts_wait_for_all_others_and_then_form_one_cluster(hosts):
     hosts.start(1, 2)
     hosts.until_unready(1, f"{name(3)} does not answer")
-    assert hosts.ask(1, "GET", "/health/live")[0] == 200
+    assert hosts.is_closed(1) and hosts.ask(1, "GET", "/health/live", waiting=True)[0] == 200
     assert "does not answer" in hosts.run(1, "health", code=3).stdout
     for changes, text in (
         ({"DAYBOOK_CLUSTER_SECRET": "a5" * 32}, "has another cluster secret"),
@@ -108,8 +109,11 @@ def test_one_lost_volume_a_day_is_replaced(hosts):
     hosts.start(2)
     remedy = f"daybook member delete {before[name(2)]}"
     hosts.until_unready(2, remedy)
+    assert hosts.is_closed(2)
     for host in (1, 3):
         hosts.until_finding(host, "host-not-joined", remedy)
+        others = [each for each in hosts.status(host)["findings"] if each.get("node") == before[name(2)]]
+        assert others == []
     hosts.run(3, *remedy.split()[1:])
     hosts.until_members(1, 2, 3)
     hosts.assert_has_all_events(2)
@@ -153,8 +157,7 @@ def test_two_lost_volumes_wait_for_a_restore(hosts):
     until(lambda: hosts.ask(2, "GET", "/health/live")[0] == 200, SECONDS, "the old store runs")
     hosts.start(3)
     hosts.until_unready(3, "another one still has the old store")
-    hosts.until_finding(3, "host-not-joined", "the store of another cluster")
-    hosts.until_finding(2, "host-not-joined", "volume is the outdated one")
+    hosts.until_finding(2, "host-not-joined", "the store of another cluster")
     hosts.lose_volume(2)
     hosts.start(2)
     hosts.until_members(1, 2, 3)
@@ -273,7 +276,9 @@ def test_a_restore_onto_a_new_volume_takes_no_plain_http(hosts):
     members = f"1={name(2)}:{hosts.port + 1}"
     daybook("restore", hosts.backups(1), "--data", hosts.data(2), "--replace", "--members", members)
     hosts.start(2, DAYBOOK_INSECURE_PLAIN_HTTP="true")
-    hosts.until_finding(2, "host-not-joined")
+    shutil.rmtree(hosts.data(1))
+    hosts.start(1, 3)
+    hosts.until_members(1, 2, 3)
     assert "https-incomplete" not in json.dumps(hosts.status(2))
 
 
@@ -285,7 +290,7 @@ def test_the_waiting_hosts_name_the_one_with_the_newest_backup(hosts):
     hosts.lose_volume(1)
     hosts.start(1, 2, 3, backs_up=True)
     for host in (1, 2, 3):
-        hosts.until_unready(host, f"`daybook restore` on {name(2)}, which has the newest backup")
+        hosts.until_unready(host, f"` on {name(2)}, which has the newest backup")
 
 
 def test_a_backup_without_a_token_fails_aloud(hosts):
@@ -324,15 +329,17 @@ def test_the_route_is_bounded_and_gives_nothing_without_the_secret(hosts, rng, h
         until(lambda: hosts.status(1).get("serves"), SECONDS, "the single server runs")
         hosts.kill(1)
     hosts.start(1)
-    until(lambda: hosts.ask(1, "GET", "/health/live")[0] == 200, SECONDS, "the host answers")
+    ask = functools.partial(hosts.ask, 1, waiting=not has_store)
+    until(lambda: ask("GET", "/health/live")[0] == 200, SECONDS, "the host answers")
     for size in (0, 1, 27, 28, 200, 4_096):
-        assert hosts.ask(1, "POST", ENROL, rng.randbytes(size))[0] == 403
-    assert hosts.ask(1, "POST", ENROL, bytes(4_097))[0] == 413
+        assert ask("POST", ENROL, rng.randbytes(size))[0] == 403
+    assert ask("POST", ENROL, bytes(4_097))[0] == 413
     # Requests in one write are faster than the limit on any machine.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     request = f"POST {ENROL} HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n".encode()
-    with context.wrap_socket(socket.create_connection((name(1), hosts.port), timeout=60)) as connection:
+    address = (name(1), hosts.port if has_store else hosts.port + 1)
+    with context.wrap_socket(socket.create_connection(address, timeout=60)) as connection:
         connection.sendall((request + b"\r\nx") * 300 + request + b"Connection: close\r\n\r\nx")
         responses = b"".join(iter(lambda: connection.recv(65_536), b""))
     assert responses.count(b"HTTP/1.1 429") >= 100

@@ -1,9 +1,11 @@
 """Hosts of `serve --cluster-hosts`, each on a loopback address of its own."""
 
+import errno
 import http.client
 import json
 import shutil
 import signal
+import socket
 import ssl
 from pathlib import Path
 
@@ -48,15 +50,19 @@ class ListedHosts:
     def variables(self, host):
         return {"DAYBOOK_ADDRESS_FILE": str(self.directory / f"address-{host}")}
 
-    def spawn(self, host, **changes):
-        """`changes` are variables; None removes one. The secret goes with the list."""
-        variables = self.variables(host) | {
+    def settings(self, host):
+        """The variables of the host's server, which the commands in a container share."""
+        return self.variables(host) | {
             "DAYBOOK_DATA": str(self.data(host)),
             "DAYBOOK_LISTEN": f"{name(host)}:{self.port}",
             "DAYBOOK_HOST_NAME": name(host),
             "DAYBOOK_CLUSTER_HOSTS": names(1, 2, 3),
             "DAYBOOK_CLUSTER_SECRET": SECRET,
         }
+
+    def spawn(self, host, **changes):
+        """`changes` are variables; None removes one. The secret goes with the list."""
+        variables = self.settings(host)
         if changes.get("DAYBOOK_CLUSTER_HOSTS", "") is None:
             del variables["DAYBOOK_CLUSTER_SECRET"]
         log = self.directory / "logs" / f"host-{host}.log"
@@ -77,12 +83,12 @@ class ListedHosts:
         self.kill(host)
         return Path(shutil.move(self.data(host), self.directory / f"old-{host}"))
 
-    def ask(self, host, method, path, body=None, context=None):
-        """The status and the body; status 0 if the host does not answer."""
+    def ask(self, host, method, path, body=None, context=None, *, waiting=False):
+        """The status and the body; status 0 if the host does not answer. A `waiting` host uses its node's port."""
         if not context:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        connection = http.client.HTTPSConnection(name(host), self.port, timeout=60, context=context)
+        connection = http.client.HTTPSConnection(name(host), self.port + waiting, timeout=60, context=context)
         try:
             connection.request(method, path, body, {"Content-Type": "application/json"})
             response = connection.getresponse()
@@ -101,11 +107,20 @@ class ListedHosts:
         until(are_members, SECONDS, f"hosts {hosts} vote", pause=0.1)
 
     def until_unready(self, host, text):
+        """Returns the reasons."""
+
         def says():
             status, body = self.ask(host, "GET", "/health/member")
-            return status == 503 and text in body.decode()
+            if status == 0:
+                status, body = self.ask(host, "GET", "/health/member", waiting=True)
+            return status == 503 and text in body.decode() and body.decode()
 
-        until(says, SECONDS, f"host {host} is unready with {text!r}", pause=0.1)
+        return until(says, SECONDS, f"host {host} is unready with {text!r}", pause=0.1)
+
+    def is_closed(self, host):
+        """Whether clients get no connection, and so go on to the next address."""
+        with socket.socket() as client:
+            return client.connect_ex((name(host), self.port)) == errno.ECONNREFUSED
 
     def run(self, host, *words, **options):
         token = {"DAYBOOK_TOKEN_FILE": str(self.data(host) / "admin-token")}
