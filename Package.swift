@@ -91,6 +91,7 @@ let fuzzProgram: Target = program(
         "HTTPWire",
         "ImportSuggestions", "JSON", "Ledger",
         "Maintenance", "Monitoring", "PeerWire", "Queries", "Reading", "Records", "Replica",
+        "Restoration",
         "RevisionTables", "SegmentLog", "Simulation", "Tar", "Times", "Transparency",
     ])
 

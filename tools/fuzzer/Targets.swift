@@ -17,7 +17,7 @@ enum Target: String, CaseIterable {
     case http, json, base64, time, cron, frames, gateway, queries, language, columns, index
     case export, tar, proof, line, removal
     case table, logs, state
-    case discovery, token, status, invitation, enrolment, bucket
+    case discovery, token, status, invitation, enrolment, bucket, piece
 
     @MainActor private static let proofs: ProofTrial = .init()
     @MainActor private static let block: BlockTrial? = try? BlockTrial(seed: 2, count: 20)
@@ -41,6 +41,7 @@ enum Target: String, CaseIterable {
         case .state: LogTrial.state(input)
         case .discovery: ProviderTrial.discovery(input)
         case .token: ProviderTrial.token(input)
+        case .piece: PieceTrial.run(input)
         case .bucket: BucketTrial.run(input)
         case .index: IndexTarget.run(input)
         case .columns:

@@ -34,6 +34,11 @@ package struct BoundProcess: Sendable {
         return status == 0
     }
 
+    /// Sends SIGTERM, and does not wait.
+    package func terminate() {
+        if status == nil { Glibc.kill(identifier, SIGTERM) }
+    }
+
     /// Sends SIGKILL, and waits for its end.
     package mutating func kill() {
         if status == nil { Glibc.kill(identifier, SIGKILL) }

@@ -11,8 +11,8 @@ package import SegmentLog
 // - `manifest` names all segments, and the state behind the last one is that of `ledger`
 // - nothing is written
 
-/// The log to be restored: sealed segments and the state behind them. A backup is one as it stands. Of a
-/// node's directory the tail is closed first: all of its entries count, for nobody is left who could
+/// The log to be restored: sealed segments and the state behind them. The tail of a node's directory, or
+/// the pieces of a backup, are closed first: all of their entries count, for nobody is left who could
 /// say otherwise.
 package struct ClosedLog {
     private(set) var source: SourceSegments
@@ -58,6 +58,10 @@ package struct ClosedLog {
         } else {
             try revisions.findErased(by: unapplied, in: source, on: disk)
             for file in unapplied { try apply(file, from: disk) }
+        }
+        if let gap = source.lostPieces {
+            loss.gaps.append(gap)
+            loss.mayIncludeCommands = true
         }
     }
 

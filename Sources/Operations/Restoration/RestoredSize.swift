@@ -20,6 +20,10 @@ package struct RestoredSize {
             storedBytes += UInt64(stored)
             largestBytes = max(largestBytes, UInt64(clamping: file.descriptor?.byteCount ?? stored))
         }
+        for name in try disk.list() where PieceName(name) != nil {
+            let stored = UInt64(try disk.byteCount(of: name) ?? 0)
+            (storedBytes, largestBytes) = (storedBytes + stored, largestBytes + stored)
+        }
     }
 
     /// Reads the log, and compresses in memory what the source has uncompressed. Writes nothing.

@@ -10,11 +10,12 @@ import SegmentLog
 // - intact entries keep their index, sequence and time; lost ones become pruned entries
 // - nothing is written: the open segment and repaired segments are kept in memory
 
-/// The segments of a backup or a node, with the tail closed and damage cut out.
+/// The segments of a backup and its pieces, or of a node, with the tail closed and damage cut out.
 struct SourceSegments {
     private enum Contents {
         case stored(SegmentFile)
         case made([UInt8])
+        case pieces(PieceChain.Segment)
         /// Fails only a restore that needs this segment.
         case unusable(RestorationFailure)
     }
@@ -36,6 +37,8 @@ struct SourceSegments {
     private(set) var gaps: [LogLoss.Gap] = []
     /// Where the log ends with a write that was never acknowledged.
     private(set) var tornWrite: String?
+    /// The unknown end of the log, if one of a backup's pieces is missing or damaged.
+    private(set) var lostPieces: LogLoss.Gap?
     /// Each segment's contents, by its first index.
     private var contents: [LogIndex: Contents] = [:]
 
@@ -65,12 +68,15 @@ struct SourceSegments {
             while try addUnlisted(of: found, durable: durable, from: disk) {}
         }
         guard !manifest.segments.isEmpty else { throw .noBackup }
+        if !isNode { try addPieces(from: disk) }
     }
 
     /// The contents of one of `files`.
     func bytes(of file: SegmentFile, on disk: some Disk) throws(RestorationFailure) -> [UInt8] {
         switch contents[file.firstIndex] ?? .stored(file) {
         case .made(let bytes): return bytes
+        case .pieces(let segment):
+            do { return try segment.bytes(on: disk) } catch { throw .source(error) }
         case .unusable(let failure): throw failure
         case .stored(let stored):
             return Array(try Self.read(stored, disk).prefix(file.descriptor?.byteCount ?? .max))
@@ -198,6 +204,36 @@ struct SourceSegments {
             tornWrite = "\(name) ends with an incomplete write at offset \(segment.bytes.count)"
         }
         return segment.last == nil ? nil : segment.close()
+    }
+
+    // MARK: - The pieces of a backup
+
+    private mutating func addPieces(from disk: some Disk) throws(RestorationFailure) {
+        let chain: PieceChain
+        do { chain = try PieceChain(on: disk) } catch { throw .source(error) }
+        for source in chain.segments {
+            let bytes: [UInt8]
+            do { bytes = try source.bytes(on: disk) } catch { throw .source(error) }
+            var segment = UnlistedSegment(
+                source.file, bytes: bytes, header: source.header,
+                before: manifest.segments.last?.seal, durable: nil)
+            guard segment.isContiguous, !segment.hasRemains else {
+                throw .damaged(source.file, 0, .otherEntries)
+            }
+            let stored = segment.storedSeal
+            let seal = stored ?? segment.close()
+            let descriptor = SegmentDescriptor(
+                header: segment.header, seal: seal, byteCount: segment.bytes.count,
+                digest: Self.digest(of: segment.bytes), stateTable: .zero)
+            manifest.append(descriptor, runs: segment.runs)
+            contents[descriptor.firstIndex] = stored == nil ? .made(segment.bytes) : .pieces(source)
+        }
+        guard let defect = chain.defect else { return }
+        guard defect.cause != .newer else { throw .newer(file: defect.file) }
+        let end = manifest.nextSequence
+        lostPieces = LogLoss.Gap(
+            file: defect.file, sequences: end..<end, eventCount: 0,
+            lastIndex: manifest.lastIndex.next, firstLostHash: nil, isOpenEnded: true)
     }
 
     // MARK: - Reading

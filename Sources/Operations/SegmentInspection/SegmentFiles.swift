@@ -27,6 +27,13 @@ extension SegmentFile {
             name: segment.file, firstIndex: segment.firstIndex, generation: segment.generation,
             descriptor: segment, previous: previous, isLast: false)
     }
+
+    /// A segment that no manifest lists, and that may be open.
+    package init(unarchived firstIndex: LogIndex) {
+        self.init(
+            name: FileName.segment(firstIndex), firstIndex: firstIndex, generation: 0,
+            descriptor: nil, previous: nil, isLast: true)
+    }
 }
 
 /// Which segments are the log's, in order, and which lie beside them. Nothing of them is read.

@@ -12,6 +12,7 @@ struct RestoreChecklist {
     /// Further ranges of lost sequences are only counted.
     private static let shownGaps: Int = 10
 
+    private let copyEnd: String
     let repeated: [String]
     private(set) var items: [String] = []
     let oldStores: OldStores
@@ -23,6 +24,7 @@ struct RestoreChecklist {
         keyPlace: String, isRehearsal: Bool = false, oldStores: OldStores = .init()
     ) {
         self.oldStores = oldStores
+        copyEnd = source.copyEnd?.text(after: restored) ?? ""
         repeated = source.later.removals.summary
         addDamage(of: restored)
         add(source.later, after: restored)
@@ -48,7 +50,7 @@ struct RestoreChecklist {
     }
 
     var text: String {
-        (repeated.isEmpty ? "" : "\nRepeated from other stores and backups:\n")
+        copyEnd + (repeated.isEmpty ? "" : "\nRepeated from other stores and backups:\n")
             + repeated.map { Self.wrapped($0, after: "  [x]") }.joined() + "\nNot restored:\n"
             + items.map { Self.wrapped($0, after: "  [ ]") }.joined() + oldStores.text
     }

@@ -316,6 +316,7 @@ enum RestoreCommand {
             "parent_log": parent.logName, "parent_root": parent.root,
         ]
         object += parent.loss.json
+        if let end = source.copyEnd { object += end.json(after: restored) }
         let backups = Set(source.otherBackups.map(\.name))
         func summaries(areBackups: Bool) -> [JSONObject] {
             stores.summaries.filter { backups.contains($0.path) == areBackups }

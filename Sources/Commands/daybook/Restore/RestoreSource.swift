@@ -31,6 +31,8 @@ final class RestoreSource {
     private(set) var keepsTokens: Bool
     private let dropsDamaged: Bool
     private let byteCount: Int
+    /// nil for a node, and for a directory or a tar without pieces.
+    let copyEnd: CopyEnd?
     private let lock: FileLock?
 
     /// Opens and validates the source, before anything is written. Call `close` afterwards.
@@ -59,7 +61,12 @@ final class RestoreSource {
         defer { if !isOpen { backup.close() } }
         let node: String? = Self.lostNode(backup.directory)
         let lock: FileLock? = if node == nil { nil } else { try Self.lock(backup.directory) }
-        byteCount = try Self.totalBytes(backup.directory, until: node == nil ? until : nil, path)
+        let end = node == nil ? try CopyEnd(of: backup) : nil
+        if let until, let next = end?.nextSequence, until > next.value {
+            throw Self.failure(.beyondEnd(next), path, "", output: "")
+        }
+        copyEnd = end?.isWorthTelling == true ? end : nil
+        byteCount = try Self.totalBytes(backup.directory)
         try backup.validate(until: until)
         do throws(RestorationFailure) {
             let disk = backup.directory.disk
@@ -165,20 +172,10 @@ final class RestoreSource {
         }
     }
 
-    /// Refuses an `until` that the backup does not reach, before anything is written.
-    private static func totalBytes(
-        _ directory: StoreDirectory, until: UInt64?, _ backup: String
-    ) throws(CommandFailure) -> Int {
-        let files: SegmentFiles
-        let byteCount: Int
+    private static func totalBytes(_ directory: StoreDirectory) throws(CommandFailure) -> Int {
         do throws(DiskError) {
-            files = try SegmentFiles(disk: directory.disk)
-            byteCount = try files.byteCount(on: directory.disk)
+            return try SegmentFiles(disk: directory.disk).byteCount(on: directory.disk)
         } catch { throw directory.failure(error) }
-        if let until, let end = files.manifest?.nextSequence, until > end.value {
-            throw failure(.beyondEnd(end), backup, "", output: "")
-        }
-        return byteCount
     }
 
     /// Writes the places of all segments.

@@ -104,7 +104,10 @@ struct ServeCommand {
         try StartCheck.advising(on: directory) {
             node.settings.signer = try LogKeyFile.read(for: store.path)
             try EmbeddedServer.run(node, gateway) { server in
-                try signals.stop(server.stopper)
+                try signals.stop { [backup, stopper = server.stopper] in
+                    backup?.stop()
+                    stopper()
+                }
                 let url = ServerCommands.url(of: gateway, port: try server.localPort())
                 local.publish(url: url, gateway.web)
                 let reload: @Sendable () -> Void = { [web, local, renewer = server.renewer] in

@@ -34,12 +34,13 @@ package enum BackupCommand {
                     "deadline", "DURATION",
                     "fail if the whole run takes longer, such as 6h (default: no limit)"),
                 .json,
-            ],
+            ] + FollowCommand.flags,
             examples: [
                 "daybook backup /backup/daybook --token-file admin-token",
                 "daybook backup /backup/nightly --keep 14 \\\n"
                     + "    --metrics /var/lib/prometheus/node-exporter/daybook.prom",
                 "daybook backup s3://bucket/daybook --to http://gateway:7400 --json",
+                "daybook backup s3://bucket/daybook --follow",
                 "daybook backup list s3://bucket/daybook",
             ], run: run, collectsProblems: true)
     ]
@@ -54,6 +55,7 @@ package enum BackupCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
         if BackupList.words.contains(path) { return try BackupList.run(arguments) }
+        if arguments.isSet("follow") { return try FollowCommand.run(path, arguments) }
         let start = Clock.monotonicNanoseconds()
         let watchdog = try BackupWatchdog()
         let recorder = BackupRecorder(arguments, directory: path)
@@ -83,9 +85,7 @@ package enum BackupCommand {
             }
             return .done
         } catch is RehearsalRefusal {
-            throw CommandFailure(
-                .refused,
-                "this server is a rehearsal, which is never backed up. \(path) was not touched")
+            throw rehearsalFailure(path)
         } catch {
             hasFailed.withLock { $0 = true }
             let abandoned = error as? BackupWatchdog.Abandoned
@@ -106,6 +106,12 @@ package enum BackupCommand {
             if case .signal(let signal) = abandoned { signal.ending.reproduce() }
             throw error is HistoryConflict ? CommandFailure(.refused, "\(error)") : error
         }
+    }
+
+    static func rehearsalFailure(_ path: String) -> CommandFailure {
+        CommandFailure(
+            .refused,
+            "this server is a rehearsal, which is never backed up. \(path) was not touched")
     }
 
     private static func make(_ path: String, _ arguments: Arguments, _ recorder: BackupRecorder)

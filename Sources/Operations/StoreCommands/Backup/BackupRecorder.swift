@@ -18,7 +18,7 @@ struct BackupRecorder: Sendable {
 
     private let arguments: Arguments
     private let trigger: BackupReport.Trigger
-    private let destination: String
+    let destination: String
     private let known: Locked<HTTPClient.Template?> = .init(nil)
 
     init(_ arguments: Arguments, directory: String) {
@@ -64,7 +64,7 @@ struct BackupRecorder: Sendable {
         return marks.contains { SmallFile.exists($0) } ? "container" : ThisHost.name
     }
 
-    private static func line(_ text: String) -> String {
+    static func line(_ text: String) -> String {
         Printable.text(text).cut(toBytes: BackupReport.textBytes)
     }
 

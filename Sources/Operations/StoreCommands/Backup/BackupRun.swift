@@ -173,7 +173,9 @@ struct BackupRun {
             let plan = pruning(generations.all)
             result.describe(plan, after: generations.all)
             result.generation = try generations.finish(now: .now).name
-            result.removedGenerations = removed + (try generations.remove(plan.expired))
+            let expired = try DirectoryPieces(path: path).dispensable(
+                plan.expired, after: result.marker)
+            result.removedGenerations = removed + (try generations.remove(expired))
             result.generations = generations.all.count - result.foreignGenerations
             return result
         }

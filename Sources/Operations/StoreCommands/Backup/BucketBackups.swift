@@ -1,6 +1,7 @@
 import CommandLine
 import Linux
-import Records
+package import Records
+import Restoration
 
 /// The dated backups in a bucket, as one listing found them.
 package struct BucketBackups {
@@ -67,7 +68,8 @@ package struct BucketBackups {
         return Generations.isDated(name) ? Place(cluster: cluster, name: name) : nil
     }
 
-    /// The named backup, or else the newest. Nobody gets an older one in place of a broken one.
+    /// The named backup, or else the newest, unless the pieces of an earlier one reach further.
+    /// Nobody gets an older one in place of a broken one.
     package func chosen() throws -> BucketBackup {
         let backup = all.last { named == nil || $0.name == named }
         let lost = broken.last { named == nil ? $0.name > backup?.name ?? "" : $0.name == named }
@@ -82,7 +84,26 @@ package struct BucketBackups {
             throw CommandFailure(
                 .local, "\(bucket.url) has no backup\(named.map { " " + $0 } ?? "")")
         }
-        return backup
+        return named == nil ? try furthest(of: backup.marker.clusterID) ?? backup : backup
+    }
+
+    /// The cluster's backup that reaches furthest with its pieces.
+    package func furthest(of cluster: Identifier) throws -> BucketBackup? {
+        let own = all.filter { $0.marker.clusterID == cluster }
+        let found = try BucketPieces(bucket: bucket).furthest(among: own.map(\.generation))
+        return own.first { $0.generation == found }
+    }
+
+    /// The end of the backup's last piece; nil if it has none. The other pieces are not checked.
+    package func end(of backup: BucketBackup) throws -> (nextSequence: UInt64, time: Timestamp)? {
+        let store = BucketPieces(bucket: bucket)
+        guard let name = try store.pieces(of: backup.generation, after: 0).max() else { return nil }
+        guard let bytes = try store.read(name, of: backup.generation),
+            let last = try? TailPiece(bytes, named: name).last
+        else {
+            throw CommandFailure(.refused, "\(bucket.url)/\(backup.piecesPrefix)\(name) is damaged")
+        }
+        return (last.nextSequence.value, last.timestamp)
     }
 
     /// The URL that names one backup.

@@ -68,6 +68,11 @@ struct BucketDownload {
             for later in series.prefix(while: { $0.place != backup.place }) {
                 if try whole(later).isEmpty { break }
             }
+            // The pieces of an earlier backup can reach further than the newest.
+            guard let furthest = try backups.furthest(of: series[0].marker.clusterID),
+                !SmallFile.exists(path(of: furthest))
+            else { continue }
+            _ = try whole(furthest)
         }
     }
 

@@ -35,15 +35,17 @@ extension BackupRun {
         let clusters = Set(
             [log.archive.clusterID] + log.archive.segments.map(\.clusterID)
                 + plan.related.map(\.marker.clusterID))
+        var expired = plan.expired
         do {
+            expired = try BucketPieces(bucket: bucket).dispensable(expired, after: result.marker)
             result.removedGenerations = try BucketPruning(bucket, now: .now)
-                .remove(plan.expired, from: backups, clusters: clusters)
+                .remove(expired, from: backups, clusters: clusters)
         } catch {
             Warnings.print(
                 "daybook: warning: the backup is good, but older ones were not removed whole, and "
                     + "keep erased events until a later run removes them: \(error)")
         }
-        result.generations = plan.related.count + 1 - plan.expired.count
+        result.generations = plan.related.count + 1 - expired.count
         if case .failure(let error) = saving {
             throw CommandFailure(.local, "the backup is good, but \(keys.failure(error))")
         }

@@ -2,6 +2,7 @@ import Bytes
 import Crypto
 import Linux
 import Records
+import Restoration
 import SegmentInspection
 import SegmentLog
 import Transparency
@@ -16,6 +17,11 @@ struct SignedNote {
     static func load(from disk: DirectoryDisk) throws(DiskError) -> SignedNote? {
         guard let note = try disk.smallFile(TreeCheck.checkpointName) else { return nil }
         return SignedNote(note: note, key: try disk.smallFile(TreeCheck.keyName) ?? [])
+    }
+
+    /// The newest checkpoint in a backup's pieces, with the key of the backup's own.
+    func succeeded(in pieces: PieceChain?) -> SignedNote? {
+        pieces?.checkpoint.map { SignedNote(note: Array($0.note.utf8), key: key) }
     }
 
     /// The key in a backup's `log.vkey`; nil if the file is damaged.
@@ -52,21 +58,35 @@ struct EventValidation {
 
     /// The result of one pass over the events.
     let audit: StoreAudit
-    /// The root of a backup's checkpoint, if that fits the backup's own key.
+    /// The root of the newest checkpoint of a backup and its pieces, if that fits the backup's own key.
     let ownRoot: TreeRoot?
+    /// nil for a node.
+    let pieces: PieceChain?
 
     /// Reads all segments. Tree and checkpoint are read before the manifest, so that a running node
     /// or backup cannot get them ahead of it. `trusted` is the root of the caller's own checkpoint.
     init(_ disk: DirectoryDisk, isNode: Bool, trusted: TreeRoot? = nil) throws(DiskError) {
-        let signed = isNode ? nil : try SignedNote.load(from: disk)?.checkpoint?.root
+        let note = isNode ? nil : try SignedNote.load(from: disk)
+        let signed = note?.checkpoint?.root
         let tree = try EventHashes.storedRoot(on: disk)
         let own = [signed, tree].compactMap { $0 }
-        ownRoot = signed
+        let pieces = isNode ? nil : try PieceChain(on: disk)
+        let newer = signed == nil ? nil : note?.succeeded(in: pieces)
+        let newerRoot = newer?.checkpoint?.root
+        (self.pieces, ownRoot) = (pieces, newerRoot ?? signed)
         audit = try StoreAudit.run(
-            on: disk, roots: own + (trusted.map { [$0] } ?? []),
-            signedSize: (trusted ?? signed)?.size ?? 0)
+            on: disk, pieces: pieces, roots: own + [newerRoot, trusted].compactMap { $0 },
+            signedSize: (trusted ?? newerRoot ?? signed)?.size ?? 0)
         if audit.unreadable != nil || audit.contradicted.contains(where: own.contains) {
             try locate(on: disk, isNode: isNode, signed: signed, tree: tree)
+        } else if newer != nil, let pieces, newerRoot.map(audit.contradicted.contains) ?? true {
+            let reason =
+                newerRoot.map { "the first \($0.size) events do not lead to its checkpoint" }
+                ?? "its checkpoint is not signed with \(TreeCheck.keyName)"
+            reports = [
+                FileReport(pieces.checkpoint?.file ?? "", 0, "piece", [Damage(0..<0, reason)])
+            ]
+            intactEnd = pieces.firstSequence.value
         }
         let findings = audit.findings
         guard let first = findings.first?.firstSequence else { return }

@@ -180,6 +180,14 @@ struct Generations: ~Copyable {
         return broken ?? whole.last
     }
 
+    /// The backup that a reader gets for the whole directory: the newest, unless the pieces of an
+    /// earlier one reach further.
+    static func chosen(in path: String) -> String? {
+        let (all, newest) = (list(path), newest(in: path))
+        guard newest == all.last?.name else { return newest }
+        return (try? DirectoryPieces(path: path).furthest(among: all))?.name ?? newest
+    }
+
     /// A warning if `latest` is a copy instead of a link, as after `scp -r`.
     static func strayLatest(in path: String) -> String? {
         let (link, dated) = ("\(path)/\(latest)", list(path))
@@ -243,6 +251,7 @@ struct Generations: ~Copyable {
         // The marker last: without it an attempt counts for nothing.
         let names = try SmallFile.names(in: source).filter {
             BackupFiles.isOwn($0) && $0 != BackupFiles.lock && $0 != BackupMarker.name
+                && StoredFile(named: $0) != .piece
         }
         for name in names + [BackupMarker.name] {
             let (old, new) = ("\(source)/\(name)", "\(place)/\(name)")

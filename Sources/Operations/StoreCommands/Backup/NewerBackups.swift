@@ -1,14 +1,22 @@
 import CommandLine
 import Linux
+import Records
 
 extension OpenedBackup {
+    /// The name of each cluster's backup that reaches furthest.
+    private static func furthest(among all: [Generation], in path: String) -> [Identifier: String] {
+        Dictionary(grouping: all, by: \.marker.clusterID).compactMapValues {
+            ((try? DirectoryPieces(path: path).furthest(among: $0)) ?? $0.last)?.name
+        }
+    }
+
     /// The last dated backup of each series beside this one, unless that is this one.
     package var otherBackups: [StoreDirectory] {
         guard directory.isBackup, let own = try? Paths.resolved(filesPath)
         else { return [] }
         let parent = SmallFile.parent(of: own)
         let all = Generations.list(parent)
-        let last = Dictionary(all.map { ($0.marker.clusterID, $0.name) }) { _, later in later }
+        let last = Self.furthest(among: all, in: parent)
         return all.filter { last[$0.marker.clusterID] == $0.name }.map { "\(parent)/\($0.name)" }
             .filter { $0 != own }.compactMap { path in
                 var found = try? StoreDirectory(path)
@@ -41,9 +49,11 @@ extension OpenedBackup {
         guard directory.isBackup, let own = try? Paths.resolved(filesPath)
         else { return [] }
         let parent = SmallFile.parent(of: own)
-        let all = Generations.list(parent).map {
-            (path: "\(parent)/\($0.name)", series: $0.marker.clusterID)
-        }
+        var dated = Generations.list(parent)
+        let last = Self.furthest(among: dated, in: parent)
+        let isLast: (Generation) -> Bool = { last[$0.marker.clusterID] == $0.name }
+        dated = dated.filter { !isLast($0) } + dated.filter(isLast)
+        let all = dated.map { (path: "\(parent)/\($0.name)", series: $0.marker.clusterID) }
         let series = Dictionary(grouping: all.reversed(), by: \.series).values
         return series.map { Array($0.map(\.path).prefix { $0 != own }) }.filter { !$0.isEmpty }
             .sorted { $0[0] > $1[0] }

@@ -1,5 +1,6 @@
 import Linux
 import Records
+import Restoration
 import SegmentInspection
 import SegmentLog
 import Transparency
@@ -46,6 +47,11 @@ struct FileChecks {
             let events = try EventValidation(
                 directory.disk, isNode: !directory.isBackup, trusted: trusted)
             further += events.reports + [events.audit.unreadable?.report].compactMap(\.self)
+            if let defect = events.pieces?.defect {
+                let reason = defect.cause?.text ?? LogDefect.missing.text
+                further.append(FileReport(defect.file, 0, "piece", [Damage(0..<0, reason)]))
+            }
+            fileCount += events.pieces?.count ?? 0
             validation = events
         }
         for found in further where !damaged.contains(where: { $0.file == found.file }) {

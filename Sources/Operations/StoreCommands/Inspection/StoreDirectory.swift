@@ -12,7 +12,7 @@ package enum StoreLayout {
 
     package init(_ path: String) throws(CommandFailure) {
         try Generations.requireReadable(path)
-        let newest = Generations.newest(in: path) ?? Generations.latest
+        let newest = Generations.chosen(in: path) ?? Generations.latest
         let names = try StoreDirectory.names(in: path)
         if names.contains(StoredFile.newGenesisName), !names.contains(StoredFile.genesisName) {
             self = .new

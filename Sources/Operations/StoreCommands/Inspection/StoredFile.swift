@@ -1,5 +1,6 @@
 import CommandLine
 import Linux
+import Restoration
 import RevisionTables
 import SegmentLog
 import TreeFiles
@@ -10,7 +11,7 @@ package enum StoredFile: CaseIterable, Sendable {
     case index, places, columns, tree, erasedRows, repairs, spare, commitMark
     case signingKey, difference, compressionMark, lock
     case genesis, signingKeyCopy, adminToken, targetKey
-    case backupMarker, checkpoint, publicKey
+    case backupMarker, checkpoint, publicKey, piece
     case setAside
 
     package enum Place: Sendable {
@@ -92,6 +93,7 @@ package enum StoredFile: CaseIterable, Sendable {
         if FileName.state(named: name) != nil { return .state }
         if FileName.isColumns(name) { return .columns }
         if FileName.isTree(name) { return .tree }
+        if PieceName(name) != nil { return .piece }
         if TableName(name) != nil { return .index }
         return SetAsideStore.isName(name) ? .setAside : nil
     }
@@ -117,6 +119,7 @@ package enum StoredFile: CaseIterable, Sendable {
         case .genesis: ([.serve], .keys, .refound)
         case .signingKeyCopy, .adminToken, .targetKey: ([.serve], .keys, nil)
         case .backupMarker, .checkpoint, .publicKey: ([.backup], .backup, nil)
+        case .piece: ([.backup], .log, nil)
         case .setAside: ([.node, .serve], nil, nil)
         }
     }

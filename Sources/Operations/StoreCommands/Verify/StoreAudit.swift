@@ -50,7 +50,7 @@ struct StoreAudit {
 
     /// Reads a directory, whose node may run. The checkpoint covers the first `signedSize` events.
     static func run(
-        on disk: DirectoryDisk, roots: [TreeRoot], signedSize: UInt64
+        on disk: DirectoryDisk, pieces: PieceChain?, roots: [TreeRoot], signedSize: UInt64
     ) throws(DiskError) -> StoreAudit {
         var attemptsLeft: Int = 5
         while true {
@@ -63,6 +63,9 @@ struct StoreAudit {
                 state: state, of: files.manifest, roots: roots, signedSize: signedSize)
             for file in files.segments where audit.unreadable == nil {
                 audit.read(file, from: disk)
+            }
+            for segment in pieces?.segments ?? [] where audit.unreadable == nil {
+                audit.read(segment.file, bytes: try segment.bytes(on: disk), from: disk)
             }
             attemptsLeft -= 1
             guard audit.unreadable != nil, attemptsLeft > 0, try SegmentFiles(disk: disk) != files

@@ -2,6 +2,7 @@ import Bytes
 import CommandLine
 import Linux
 import Records
+import Restoration
 import SegmentInspection
 import SegmentLog
 import Transparency
@@ -47,11 +48,17 @@ enum TreeCheck {
         return reports
     }
 
-    /// The note of `--checkpoint`, or else that of the backup `tree`.
+    /// The note of `--checkpoint`, or else that of the backup `tree`. Without `--tree`, the newest one
+    /// in that backup's pieces counts.
     static func note(
         _ arguments: Arguments, of tree: OpenedBackup
     ) throws -> (name: String, bytes: [UInt8]) {
         let given: String? = arguments.value("checkpoint")
+        if given == nil, arguments.value("tree") == nil, tree.directory.isBackup,
+            let newest = try tree.pieces().checkpoint
+        {
+            return ("\(tree.name)/\(tree.directory.prefix)\(newest.file)", Array(newest.note.utf8))
+        }
         let path: String = given ?? "\(tree.filesPath)/\(checkpointName)"
         let name: String = given ?? "\(tree.name)/\(tree.directory.prefix)\(checkpointName)"
         guard SmallFile.exists(path) else { throw missingCheckpoint(given, tree) }

@@ -2,6 +2,7 @@ import Bytes
 package import CommandLine
 import Linux
 import Records
+import Restoration
 import SegmentInspection
 import Transparency
 
@@ -122,6 +123,9 @@ package enum VerifyCommand {
         var text = backup.name + (backup.directory.isBackup ? ": a backup" : ": a node's directory")
         if backup.directory.isBackup, let marker = backup.marker {
             text += " of cluster \(marker.clusterID), made \(marker.createdAt): \(marker.events)"
+        }
+        if let pieces = found.validation?.pieces, pieces.count > 0 {
+            text += "\n\(pieces.summary)"
         }
         text += "\n\(Counted.text(found.fileCount, "file")), \(found.speed)\n"
         if found.damaged.isEmpty, !fails { text += "No file is damaged.\n" }
