@@ -1,5 +1,5 @@
 #!/bin/sh
-# The steps around a backup that need root. The units run them: `enable`, `allowed`, `token`, `directory`.
+# The steps around a backup that need root. The units run them: see the cases at the end.
 # Files of the services are read as their user, and nothing that they say is taken unchecked.
 set -eu
 
@@ -27,6 +27,24 @@ refuse_rehearsal() {
     as_service tail -n 1 $data/genesis 2>/dev/null | grep -aq '^rehearsal of ' || return 0
     echo "$data is a rehearsal, which is never backed up"
     return 1
+}
+
+is_bucket() { case $BACKUP_DIRECTORY in s3://*) ;; *) return 1 ;; esac; }
+
+# With a bucket, daybook-follow makes the nightly backups, on one host of the cluster. Metrics of an
+# earlier run on this host would only grow old.
+leave_to_follower() {
+    is_bucket && [ "${TRIGGER_UNIT-}" = daybook-backup.timer ] || return 0
+    [ "$(systemctl is-enabled daybook-follow.service)" != masked ] || return 0
+    rm -f /var/lib/daybook-backup/daybook_backup.prom /var/lib/prometheus/node-exporter/daybook_backup.prom
+    echo "daybook-follow makes the nightly backups in $BACKUP_DIRECTORY"
+    return 1
+}
+
+# The follower has read its settings when it started.
+refresh_follower() {
+    [ /etc/daybook/backup.conf -nt /run/daybook-follow ] || return 0
+    systemctl try-restart --no-block daybook-follow.service
 }
 
 # A revoked token is still listed, and so is not replaced.
@@ -77,7 +95,9 @@ adopt_backups() {
 
 case $1 in
 enable) enable_backups ;;
-allowed) refuse_rehearsal ;;
+allowed) refuse_rehearsal && leave_to_follower ;;
+follows) is_bucket && refuse_rehearsal ;;
+refresh) refresh_follower ;;
 token) create_token ;;
 directory)
     if [ -e "$BACKUP_DIRECTORY" ]; then adopt_backups "$BACKUP_DIRECTORY"; else create_directory "$BACKUP_DIRECTORY"; fi

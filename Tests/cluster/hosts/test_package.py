@@ -414,7 +414,8 @@ class TestInstallation:
             load.until_more(20)
             manage(machine, "install", "/newer.deb")
             units = (
-                "daybook-node.service daybook-gateway.service daybook-serve.service daybook-collect@*.service"
+                "daybook-node.service daybook-gateway.service daybook-serve.service "
+                "daybook-follow.service daybook-collect@*.service"
             )
             assert machine.asked() == [
                 "systemctl --system daemon-reload",
