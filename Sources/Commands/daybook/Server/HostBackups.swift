@@ -4,12 +4,18 @@ import Diagnosis
 import Enrolment
 import Linux
 import Records
+import Restoration
+import SegmentLog
 import Server
 import StoreCommands
 
 /// The directories and buckets in which a host of `serve` keeps its backups. Backups beside an empty data directory
 /// show that a store was lost or is not mounted, so such a host founds none.
 struct HostBackups: Sendable {
+    private typealias FoundBackup = (
+        marker: BackupMarker, pieces: (nextSequence: UInt64, time: Timestamp)?
+    )
+
     private static let standardDirectory: String = "/var/backups/daybook"
     /// Bytes of the timer's settings. A longer file is ignored.
     private static let settingsLimit: Int = 64 * 1_024
@@ -46,30 +52,48 @@ struct HostBackups: Sendable {
         Bucket.isURL(place) ? (try? Bucket(place).url) ?? "the bucket" : place
     }
 
-    /// The newest backup in a place; nil only if the place was read, and has no trace of one.
+    /// The backup that `restore` would take from a place, with its pieces; nil only if the place was read,
+    /// and has no trace of one.
     static func copy(at place: String) -> LogCopy? {
         var copy = LogCopy(Bucket.isURL(place) ? .bucket : .directory, at: title(of: place))
         do {
-            if copy.kind == .directory {
-                switch try StoreLayout(place) {
-                case .new: return nil
-                case .missing(let problem) where problem.isUnmounted:
-                    copy.problem = "is on a disk that is not mounted"
-                    return copy
-                default: break
-                }
-            } else if try BucketBackups(place).isEmpty {
-                return nil
-            }
-            guard let marker = try BackupMarker.newest(at: place) else {
-                throw NodeFailure("it has no complete backup")
-            }
-            (copy.cluster, copy.nextSequence) = (marker.clusterID, marker.nextSequence)
-            copy.time = RFC3339.timestamp(marker.createdAt) ?? .absent
+            guard
+                let (marker, pieces) = try copy.kind == .bucket
+                    ? inBucket(place) : inDirectory(place)
+            else { return nil }
+            copy.cluster = marker.clusterID
+            copy.nextSequence = pieces?.nextSequence ?? marker.nextSequence
+            copy.time = pieces?.time ?? RFC3339.timestamp(marker.createdAt) ?? .absent
         } catch {
             copy.problem = "cannot be read (\(error))"
         }
         return copy
+    }
+
+    private static func inBucket(_ url: String) throws -> FoundBackup? {
+        let backups = try BucketBackups(url)
+        guard !backups.isEmpty else { return nil }
+        let chosen = try backups.chosen()
+        return (chosen.marker, try backups.end(of: chosen))
+    }
+
+    private static func inDirectory(_ path: String) throws -> FoundBackup? {
+        switch try StoreLayout(path) {
+        case .new: return nil
+        case .missing(let problem):
+            throw NodeFailure(problem.isUnmounted ? "its disk is not mounted" : problem.text)
+        case .found(let found):
+            guard let marker = BackupMarker(in: found.disk.path) else {
+                throw NodeFailure("its newest backup is incomplete")
+            }
+            let names = try SmallFile.names(in: found.disk.path).compactMap { PieceName($0) }
+            guard let name = names.max() else { return (marker, nil) }
+            let bytes = try SmallFile.read(found.file("\(name)"), limit: TailPiece.byteLimit)
+            guard let last = try? TailPiece(bytes, named: name).last else {
+                throw NodeFailure("its last piece is damaged")
+            }
+            return (marker, (last.nextSequence.value, last.timestamp))
+        }
     }
 
     /// Throws, with the remedies, unless the host has no backups.
