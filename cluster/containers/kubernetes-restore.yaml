@@ -1,5 +1,5 @@
-# Makes a new cluster on the volume of daybook-0, while no host runs: docs/guides/containers.md#restore.
-# For another host, replace each daybook-0.
+# Makes a new cluster on daybook-0 if that still has a store, while no host runs: docs/guides/containers.md#restore.
+# For another host, change DAYBOOK_HOST_NAME and both claims.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -20,19 +20,24 @@ spec:
         - name: restore
           image: localhost/daybook:latest
           imagePullPolicy: IfNotPresent
-          args:
-            - restore
-            - $(SOURCE)
-            - --data=/var/lib/daybook
-            - --replace
-            - --keep-tokens
-            - --members=1=daybook-0.daybook-hosts.$(NAMESPACE).svc:7401
+          args: [restore, $(SOURCE)]
           env:
-            # The host's own data. If that is lost too, its backups: /var/backups/daybook.
+            # The host's own data, its backups in /var/backups/daybook, or s3://BUCKET/daybook.
             - {name: SOURCE, value: /var/lib/daybook}
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
+            - name: DAYBOOK_HOST_NAME
+              value: daybook-0.daybook-hosts.$(NAMESPACE).svc
+            - name: DAYBOOK_CLUSTER_HOSTS
+              value: "daybook-0.daybook-hosts.$(NAMESPACE).svc,\
+                daybook-1.daybook-hosts.$(NAMESPACE).svc,\
+                daybook-2.daybook-hosts.$(NAMESPACE).svc"
+            - name: DAYBOOK_CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef: {name: daybook, key: secret}
+          envFrom:
+            - secretRef: {name: daybook-bucket, optional: true}
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false

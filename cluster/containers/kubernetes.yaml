@@ -40,8 +40,11 @@ metadata:
 spec:
   serviceName: daybook-hosts
   replicas: 3
-  # No host becomes ready alone. Updates still replace one pod at a time.
+  # No host becomes ready alone.
   podManagementPolicy: Parallel
+  # A change of this file restarts nothing: run ./kubernetes-roll.sh after `kubectl apply`.
+  # A RollingUpdate ignores the budget, and would stop a second pod while one is down.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app: daybook}
   template:
@@ -81,19 +84,23 @@ spec:
             - name: DAYBOOK_CLUSTER_SECRET
               valueFrom:
                 secretKeyRef: {name: daybook, key: secret}
+            # Before the first start, add the names that clients outside Kubernetes use, after commas.
             - name: DAYBOOK_SHARED_NAME
               value: daybook.$(NAMESPACE).svc
+            # Or s3://BUCKET/daybook, with its AWS_ variables in the secret daybook-bucket.
             - name: DAYBOOK_BACKUP_DIRECTORY
               value: /var/backups/daybook
+          envFrom:
+            - secretRef: {name: daybook-bucket, optional: true}
           ports:
             - {name: https, containerPort: 7400}
             - {name: node, containerPort: 7401}
-          # An hour, because a start may have to repair a large store.
+          # Endless: an empty host keeps this port closed while it waits, and a restore may run in it.
           startupProbe:
             httpGet: {scheme: HTTPS, port: https, path: /health/live}
             periodSeconds: 2
             timeoutSeconds: 5
-            failureThreshold: 1800
+            failureThreshold: 1000000000
           livenessProbe:
             httpGet: {scheme: HTTPS, port: https, path: /health/live}
             periodSeconds: 10

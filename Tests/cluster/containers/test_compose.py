@@ -24,7 +24,7 @@ class TestCompose:
         assert done.returncode != 0 and "DAYBOOK_CLUSTER_SECRET" in done.stderr
 
     def test_three_hosts_form_one_cluster(self, compose, record_property):
-        secret, up, status = block("> .env").splitlines()
+        secret, up, status = block("umask").splitlines()
         compose.run(secret)
         start = time.monotonic()
         compose.run(up)

@@ -25,13 +25,6 @@ SINGLE = "docker run -d --name daybook -p 127.0.0.1:7400:7400 -v daybook:/var/li
 ADMINISTRATOR = "--token-file /var/lib/daybook/admin-token"
 
 
-def roll_out(compose):
-    """The guide's upgrade, without its build. Returns once each container is a new one."""
-    before = set(compose.run("docker compose ps --quiet").stdout.split())
-    compose.run(replaced(block("for host in"), {"docker compose build\n": ""}))
-    assert not before & set(compose.run("docker compose ps --quiet").stdout.split())
-
-
 def edit(compose, change):
     file = compose.folder / "compose.yaml"
     file.write_text(change(file.read_text()))
@@ -49,6 +42,7 @@ class TestThreeHosts:
         compose.start()
         compose.until_backed_up()
         compose.until_well()
+        compose.assert_no_alert()
 
     def test_a_backup_that_is_copied_out_is_whole(self, compose):
         compose.run(block("docker compose cp") * 2)
@@ -72,14 +66,14 @@ class TestThreeHosts:
         numbers = compose.until_whole()
         compose.run(f"printf 'FROM {IMAGE}\\nLABEL newer=yes\\n' | docker build -t {IMAGE} -")
         with compose.clients():
-            roll_out(compose)
+            compose.roll_out()
         assert compose.until_whole() == numbers
         compose.assert_nothing_lost()
 
     def test_three_hosts_become_five(self, compose):
         with compose.clients():
             edit(compose, lambda text: replaced(text, {"db1,db2,db3": "db1,db2,db3,db4,db5"}))
-            roll_out(compose)
+            compose.roll_out()
             edit(compose, with_two_more_hosts)
             compose.run("docker compose up --detach --wait")
         compose.names += ("db4", "db5")
@@ -93,7 +87,7 @@ class TestThreeHosts:
                 compose.run(replaced(block("member delete"), {"delete 2": f"delete {numbers[host]}"}))
             compose.run("docker compose stop db4 db5")
             edit(compose, lambda text: replaced(text, {"db1,db2,db3,db4,db5": "db1,db2,db3"}))
-            compose.run(replaced(block("for host in"), {"docker compose build\n": ""}))
+            compose.run(block("--can-stop"), seconds=900)
         compose.names = compose.names[:3]
         compose.until_whole()
         compose.assert_nothing_lost()
@@ -125,7 +119,7 @@ class TestSingleContainerOfTheLastRelease:
 
     def test_it_grows_to_three_and_keeps_events_tokens_and_plain_http(self, compose):
         before = compose.run("docker exec daybook daybook status --json").json["cluster_id"]
-        compose.run(block("external: true") + block("> .env"))
+        compose.run(block("external: true") + block("umask"))
         assert compose.until_whole()["db1"] == 1
         compose.until_acknowledged(plain_post("grown"))
         compose.until_finding("db1", "https-incomplete")
@@ -139,6 +133,6 @@ class TestSingleContainerOfTheLastRelease:
         setting = '  environment:\n    DAYBOOK_INSECURE_PLAIN_HTTP: "false"\n'
         edit(compose, lambda text: replaced(text, {"  environment:\n": setting}))
         with compose.clients():
-            roll_out(compose)
+            compose.roll_out()
         assert "HTTPS" in compose.run(plain_post("refused")).stdout
         compose.assert_nothing_lost()

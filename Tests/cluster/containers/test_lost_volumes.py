@@ -29,7 +29,7 @@ def assert_waiting(compose, *hosts):
 def test_a_mistyped_mount_is_a_finding(compose, path):
     file = compose.folder / "compose.yaml"
     file.write_text(replaced(file.read_text(), {f':{path}"': f':{path}s"'}))
-    compose.run(block("> .env"))
+    compose.run(block("umask"))
     compose.until_finding("db1", "volume-temporary")
     assert path in compose.daybook("db1", "doctor", code=None).stdout
 
@@ -91,7 +91,7 @@ class TestTwo:
         assert_waiting(compose, "db2", "db3")
 
     def test_they_join_the_restored_survivor_and_clients_need_nothing_new(self, compose):
-        compose.run(block("--members"))
+        compose.run(block("restore /var/lib/daybook"))
         compose.until_whole()
         compose.post()
         compose.assert_nothing_lost()
@@ -116,14 +116,11 @@ class TestAll:
 
     def test_a_backup_brings_back_events_and_tokens(self, compose):
         def advice():
-            return re.search(
-                r"`daybook restore` on (db\d)", compose.daybook("db1", "health", code=None).output
-            )
+            said = compose.daybook("db1", "health", code=None).output
+            return re.search(r"`daybook restore /var/backups/daybook` on (db\d)", said)
 
         assert eventually(advice, "health names the host with the newest backup")[1] == "db2"
-        compose.run(
-            replaced(block("--members"), {"restore /var/lib/": "restore /var/backups/", "db1": "db2"})
-        )
+        compose.run(replaced(block("daybook restore /var/backups/daybook"), {"db1": "db2"}))
         compose.until_whole()
         compose.run(block("curl").splitlines()[0])
         compose.post()

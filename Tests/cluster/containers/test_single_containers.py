@@ -51,10 +51,14 @@ def test_a_mounted_certificate_is_reloaded_when_its_file_changes(engine, scratch
 
 
 @pytest.mark.parametrize("options", ["--user 1000:1000", "--user 1000:1000 --read-only"])
-def test_it_serves_although_it_cannot_publish_its_address(engine, scratch, options):
+def test_it_serves_under_another_user_and_commands_find_it(engine, scratch, options):
     engine.run(f"install -d -o 1000 -g 1000 {scratch}/data")
-    engine.run(f"docker run -d {options} -p 127.0.0.1:7400:7400 -v {scratch}/data:/var/lib/daybook {IMAGE}")
+    options += f" --name daybook -p 127.0.0.1:7400:7400 -v {scratch}/data:/var/lib/daybook"
+    engine.run(f"docker run -d {options} {IMAGE}")
     until_succeeds(engine, f"curl -fsS --cacert {scratch}/data/tls/ca.pem {READY}")
+    engine.run("docker exec daybook daybook status && docker restart daybook")
+    until_succeeds(engine, "docker exec daybook daybook status")
+    engine.run("docker exec daybook daybook doctor /var/lib/daybook")
 
 
 class TestDirectoryOfAnotherOwner:

@@ -8,20 +8,25 @@ import shutil
 import socket
 import ssl
 import time
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
+from urllib.parse import quote
 
-from support.engine import Engine
-from support.guides import guide
-from support.harness import ROOT, until
+from support.buckets import s3_server
+from support.engine import NAME_SERVER, Engine
+from support.guides import guide, replaced
+from support.harness import ROOT, require, until
 from support.load import PAUSE_SECONDS, Load
+from support.minio import KEY, SECRET
 from support.wire import CREATE, JSON_TYPE, event
 
 SHIPPED = Path(ROOT, "cluster", "containers")
 # A developer's own cluster leaves these beside the shipped files.
-NOT_SHIPPED = shutil.ignore_patterns(".env", "*.override.yaml", "ca.pem", "token")
+NOT_SHIPPED = shutil.ignore_patterns("*.env", "*.override.yaml", "backups", "ca.pem", "token")
 PORTS = {"db1": 7400, "db2": 7410, "db3": 7420}
 DEADLINE_SECONDS = 240
+GUIDES_BUCKET = "s3://daybook-backups/daybook"
 
 
 def block(words: str) -> str:
@@ -36,6 +41,17 @@ def curl() -> str:
 def eventually(condition, what: str):
     """Each look may start a process in a container, so they are rare."""
     return until(condition, DEADLINE_SECONDS, what, 0.5)
+
+
+@contextlib.contextmanager
+def guides_bucket(engine: Engine) -> Iterator[str]:
+    """Runs MinIO in the engine's network, with the guide's bucket. Yields the guide's block that sets its variables."""
+    with contextlib.ExitStack() as stack:
+        with engine.network():
+            store = stack.enter_context(s3_server(engine.directory / "minio", host=NAME_SERVER))
+            store.call("PUT", "/daybook-backups")
+        details = {"https://s3.example.com": store.endpoint, "your-access-key": KEY, "your-secret-key": SECRET}
+        yield replaced(block("AWS_ENDPOINT_URL"), details)
 
 
 class Hosts:
@@ -106,6 +122,15 @@ class Hosts:
     def until_backed_up(self) -> None:
         for host in self.names:
             eventually(partial(self.succeeds, host, "verify /var/backups/daybook"), f"{host} has a backup")
+
+    def until_copied(self) -> None:
+        """Waits until `status` says that the bucket has each acknowledged event."""
+
+        def copied():
+            copies = self.status(self.names[0]).get("backups", {}).get("copies", [])
+            return max((copy.get("last_sequence", -1) for copy in copies), default=-1)
+
+        eventually(lambda: copied() >= max(self.acknowledged.values()), "the bucket has all events")
 
     def until_well(self) -> None:
         """Findings of the start may take a moment to end."""
@@ -201,9 +226,13 @@ class Compose(Hosts):
     def addresses(self):
         return [("127.0.0.1", port) for port in PORTS.values()]
 
-    def start(self) -> dict[str, int]:
-        """Follows the guide up to the first event, and posts some more. Returns the hosts' numbers."""
-        self.run(block("> .env"))
+    def start(self, settings: str = "") -> dict[str, int]:
+        """Follows the guide up to the first event, and posts some more. Returns the hosts' numbers.
+
+        `settings` are commands that add to `.env`.
+        """
+        secret, _, rest = block("umask").partition("\n")
+        self.run(f"{secret}\n{settings}{rest}")
         self.run(block("curl"))
         self.until_acknowledged(curl())
         self.post()
@@ -215,9 +244,41 @@ class Compose(Hosts):
 
     def empty(self, *hosts: str) -> None:
         """The guide's commands, each for all these hosts before the next."""
-        for line in block("docker volume rm").splitlines():
+        for line in block("docker compose rm").splitlines():
             for host in hosts:
                 self.run(line.replace("db2", host))
+
+    def containers(self) -> set[str]:
+        return set(self.run("docker compose ps --quiet").stdout.split())
+
+    def roll_out(self) -> None:
+        """The guide's loop, which must replace each container."""
+        before = self.containers()
+        said = self.run(block("--can-stop"), seconds=900).output
+        assert not before & self.containers(), said
+
+    def assert_no_alert(self) -> None:
+        """Prometheus has the guide's job and the shipped rules. An alert that still waits counts too."""
+        shipped = Path(ROOT, "cluster", "monitoring")
+        settings = (shipped / "prometheus.yml").read_text().partition("scrape_configs:")[0]
+        (self.folder / "prometheus.yml").write_text(replaced(settings, {"15s": "1s"}) + block("scrape_configs"))
+        shutil.copy(shipped / "alerts.yml", self.folder)
+        flags = ("--config.file=prometheus.yml", "--storage.tsdb.path=series", "--web.enable-lifecycle")
+        self.engine.start(require("prometheus"), *flags, "--web.listen-address=127.0.0.1:9090", inside=self.folder)
+
+        def query(text):
+            done = self.run(f"curl -fsS 'http://127.0.0.1:9090/api/v1/query?query={quote(text)}'", code=None)
+            return done.json["data"]["result"] if done.returncode == 0 else None
+
+        # The hosts probe each other every five seconds, so these scrapes span two rounds.
+        scraped = "count(sum_over_time(up[5m]) > 12) == 3 and count(daybook_node_up) == 9"
+        eventually(lambda: query(scraped), "Prometheus has scraped each host 13 times")
+        try:
+            # Those of the start may take a moment to end.
+            eventually(lambda: query("ALERTS") == [], "no alert is pending")
+        except AssertionError:
+            assert query("ALERTS") == []
+        self.run("curl -fsS http://127.0.0.1:9090/-/quit -X POST")
 
     def volume(self, name: str) -> Path:
         """The directory that holds a volume's files."""
