@@ -73,6 +73,11 @@ package struct FollowCommand {
             CopyRounds(settings, state).run()
             return true
         }
+        if Bucket.isURL(path) {
+            try KeySaver.watch(
+                path, cluster: command.settings.cluster,
+                intervalNanoseconds: command.settings.intervalNanoseconds)
+        }
         try command.holdLease(until: signals)
         return try command.stop(rounds)
     }

@@ -52,21 +52,23 @@ package struct RestoreMoment {
         return found
     }
 
-    /// The last dated backup from before `time`, whose pieces may reach it, and all later ones.
+    /// The dated backups from the one whose pieces may reach `time` on.
     private static func candidates(in path: String, from time: Timestamp) throws -> [String] {
-        var (folder, dated) = (path, [(name: String, marker: BackupMarker)]())
+        var (folder, dated) = (path, [Generation]())
+        var pieces: any PieceStore = DirectoryPieces(path: path)
         if Bucket.isURL(path) {
             let backups = try BucketBackups(path)
             // This throws if the newest is damaged, so that no older one takes its place in silence.
             _ = try backups.chosen()
-            folder = backups.bucket.url
-            if backups.named == nil { dated = backups.all.map { ($0.name, $0.marker) } }
+            (folder, pieces) = (backups.bucket.url, BucketPieces(bucket: backups.bucket))
+            if backups.named == nil { dated = backups.all.map(\.generation) }
         } else if BackupMarker(in: path) == nil {
-            dated = Generations.list(path).map { ($0.name, $0.marker) }
+            dated = Generations.list(path)
         }
         guard !dated.isEmpty else { return [path] }
-        let first = dated.lastIndex { RFC3339.timestamp($0.marker.createdAt) ?? time <= time }
-        return dated.dropFirst(first ?? 0).map { "\(folder)/\($0.name)" }
+        let last = dated.lastIndex { RFC3339.timestamp($0.marker.createdAt) ?? time <= time } ?? 0
+        let first = try pieces.furthest(among: Array(dated[...last])) ?? dated[last]
+        return dated.drop { $0 != first }.map { "\(folder)/\($0.name)" }
     }
 
     /// A line that says how the time was read.

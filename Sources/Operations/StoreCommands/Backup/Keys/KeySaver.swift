@@ -22,8 +22,8 @@ final class KeySaver {
     /// Saves each change for as long as the process runs. It has a thread of its own, so that it
     /// delays no piece, and a host that is not the writer saves its settings too.
     static func watch(_ url: String, cluster: Identifier, intervalNanoseconds: UInt64) throws {
-        _ = (try Bucket(url), try KeySecret.forSaving())
         _ = try Thread.start(name: "keys") {
+            // The thread that writes the pieces reports a bucket that cannot be used.
             guard let saver = try? KeySaver(Bucket(url)) else { return }
             var hasFailed: Bool = false
             while true {
