@@ -1,35 +1,36 @@
-"""The recovery in docs/reference/backups.md: three hosts, real rclone, and MinIO with Object Lock."""
+"""The recovery in docs/reference/backups.md: three hosts, and MinIO with Object Lock."""
 
-import datetime
 import json
-import re
-import shlex
 from types import SimpleNamespace
+from xml.etree import ElementTree as ET
 
 import pytest
-from support.guides import guide
+from support.bucket_guide import BUCKET, LOAD, create_locked_bucket, write_settings
+from support.buckets import s3_server
+from support.guides import guide, replaced
 from support.harness import until
 from support.loopback_site import HOSTS, Site
-from support.minio import PATH, minio_server
 from support.ports import allocate
 from support.wire import event
 
-BUCKET = "offsite:daybook-backups"
-RCLONE = "rclone --config rclone.conf --retries 1 --low-level-retries 1"
+
+@pytest.fixture(scope="class")
+def store(scratch):
+    with s3_server(scratch) as running:
+        yield running
 
 
 @pytest.fixture(scope="class")
 def site(scratch):
-    with minio_server(scratch) as account:
-        site = Site(scratch, allocate(10), {**account, "PATH": PATH, "AWS_EC2_METADATA_DISABLED": "true"})
-        with site.servers:
-            yield site
+    site = Site(scratch, allocate(10), {})
+    with site.servers:
+        yield site
 
 
 @pytest.fixture(scope="class")
 def story():
-    """The events that the newest backup must have, and a time before the incident."""
-    return SimpleNamespace(expected=None, before=None)
+    """The events that the newest backup must have, and each object's version before the incident."""
+    return SimpleNamespace(expected=None, versions=None, copy=None)
 
 
 def step(words):
@@ -39,8 +40,7 @@ def step(words):
 
 
 def set_up_upload(site):
-    site.run(f"ssh root@db3.example.com {shlex.quote(guide('DAYBOOK_PIPE', 'backup'))}")
-    site.run("ssh root@db3.example.com 'cat /etc/daybook/rclone.conf' > rclone.conf")
+    site.run("ssh root@db3.example.com 'cat >> /etc/daybook/backup.conf; systemctl start daybook-backup' < bucket.env")
 
 
 def client(host, token="setup/admin-token"):
@@ -67,12 +67,14 @@ def until_serving(site, status):
         until_done(site, status.replace("db1.example.com", host))
 
 
-def now():
-    return datetime.datetime.now(datetime.UTC)
+def current_versions(store):
+    listing = ET.fromstring(store.call("GET", f"/{BUCKET}", {"versions": ""}))
+    current = [each for each in listing.iterfind("{*}Version") if each.findtext("{*}IsLatest") == "true"]
+    return {each.findtext("{*}Key"): each.findtext("{*}VersionId") for each in current}
 
 
 class TestRecoveryGuide:
-    def test_the_guide_sends_each_backup_to_a_locked_bucket(self, site, story):
+    def test_the_guide_sends_each_backup_to_a_locked_bucket(self, site, store, story):
         site.run(guide("setup --hosts db1"))
         for host in HOSTS:
             site.run(guide("scp setup/db1.example.com.tar").replace("db1.example.com", host))
@@ -82,40 +84,34 @@ class TestRecoveryGuide:
         until_done(site, step("-o log.vkey"))
         until_done(site, step("-o log.vkey").replace("log.vkey", "note").replace("/vkey", "/checkpoint"))
         site.run(guide("scp backup-token"))
-        site.run(step("COMPLIANCE"))
+        site.run(write_settings(store) + create_locked_bucket())
         set_up_upload(site)
         append(site, "db2.example.com", [f"tuesday-{number}" for number in range(300)])
         story.expected = rows(site, "db3.example.com")
-        first = site.run(f"{RCLONE} lsf {BUCKET}").strip()
-        until(lambda: f"{now():%Y-%m-%dT%H%M%SZ}.tar" > first, 60, "the next backup gets another name")
         site.run("ssh root@db3.example.com 'systemctl start daybook-backup'")
-        assert len(site.run(f"{RCLONE} lsf {BUCKET}").split()) == 2
+        story.versions = current_versions(store)
 
-    def test_the_key_of_the_owner_can_hide_the_copies_but_not_remove_them(self, site, story):
-        """With the owner's key: overwrites one copy, hides all, and tries to remove their versions."""
-        story.before = now().replace(microsecond=0) + datetime.timedelta(seconds=1)
-        until(lambda: now() > story.before + datetime.timedelta(seconds=1), 60, "the incident is later")
-        s3 = step("COMPLIANCE").partition("}\n")[0] + "}\n"
-        listing = site.run(f'{s3}s3 "$S3_ENDPOINT/daybook-backups?versions="')
-        versions = re.findall(r"<Version>.*?<Key>(.*?)</Key>.*?<VersionId>(.*?)</VersionId>", listing)
-        assert len(versions) == 2, f"versions in {listing}"
-        site.run(f"echo garbage | {RCLONE} rcat {BUCKET}/{max(versions)[0]}; {RCLONE} delete {BUCKET}")
-        assert site.run(f"{RCLONE} lsf {BUCKET}") == ""
-        for name, version in versions:
-            url = f"$S3_ENDPOINT/daybook-backups/{name}?versionId={version}"
-            done = site.attempt(f"{s3}s3 -X DELETE -H 'x-amz-bypass-governance-retention: true' \"{url}\"")
-            assert done.returncode != 0 and "WORM protected" in done.stdout, done.stdout
-        assert site.attempt(f"{RCLONE} purge {BUCKET}").returncode != 0
+    def test_the_key_of_the_owner_can_hide_the_objects_but_not_remove_them(self, site, store, story):
+        for key, version in story.versions.items():
+            store.call("PUT", f"/{BUCKET}/{key}", body=b"garbage")
+            store.call("DELETE", f"/{BUCKET}/{key}")
+            status, body = store.ask("DELETE", f"/{BUCKET}/{key}", {"versionId": version})
+            assert status >= 400 and b"WORM protected" in body, body
+        assert "has no backup" in site.attempt(LOAD + step("--key")).stdout
 
-    def test_three_new_hosts_serve_all_events_from_the_bucket_alone(self, site, story):
+    def test_three_new_hosts_serve_all_events_from_the_bucket_alone(self, site, store, story):
         # The application keeps its token.
-        saved = {name: (site.desk / name).read_bytes() for name in ("rclone.conf", "log.vkey", "token")}
+        saved = {name: (site.desk / name).read_bytes() for name in ("bucket.env", "log.vkey", "token")}
         site.replace_everything()
+        story.copy = store.bucket()
+        for key, version in story.versions.items():
+            content = store.call("GET", f"/{BUCKET}/{key}", {"versionId": version})
+            store.call("PUT", f"/{story.copy.name}/{key}", body=content)
         for name, contents in saved.items():
-            (site.desk / name).write_bytes(contents)
-        output = site.run(f"BEFORE={story.before:%Y-%m-%dT%H:%M:%SZ}\n" + step("copyto"))
+            (site.desk / name).write_bytes(contents.replace(BUCKET.encode(), story.copy.name.encode()))
+        output = site.run(LOAD + step("--key"))
         assert "No file is damaged" in output and "are those that daybook/" in output, output
-        output = site.run(guide("setup --restore"))
+        output = site.run(LOAD + replaced(guide("setup --restore"), {"backup.tar": "$BACKUP_DIRECTORY"}))
         assert "Not restored" in output, output
         site.run(guide("restored.tar"))
         until_serving(site, guide("status --to https://db1"))
@@ -129,9 +125,8 @@ class TestRecoveryGuide:
             "a repeated event and a new one"
         )
 
-    def test_the_new_cluster_is_backed_up_to_the_same_bucket(self, site):
+    def test_the_new_cluster_is_backed_up_to_the_same_bucket(self, site, story):
         site.run(guide("scp backup-token"))
-        known = set(site.run(f"{RCLONE} lsf {BUCKET}").split())
         set_up_upload(site)
-        (new,) = set(site.run(f"{RCLONE} lsf {BUCKET}").split()) - known
-        site.run(f"{RCLONE} copyto {BUCKET}/{new} new.tar; daybook verify new.tar")
+        assert len({key.split("/")[1] for key in story.copy.keys("backups/")}) == 2
+        site.run(guide("daybook verify", "backup"))

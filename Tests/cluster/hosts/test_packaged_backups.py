@@ -4,15 +4,17 @@ A failure has to last a minute before it is sent, so the scenarios run side by s
 """
 
 import contextlib
+import json
 import re
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 import pytest
-from support import minio
 from support.booted import APT, CLIENT, DEADLINE_SECONDS, Network
-from support.guides import guide
+from support.bucket_guide import LOAD, create_locked_bucket, write_settings
+from support.buckets import s3_server
+from support.guides import guide, replaced
 from support.harness import until
 from support.ntfy import ntfy_server
 from support.single_host import DEFAULT_DIRECTORY, SingleHost
@@ -29,7 +31,7 @@ def assert_timer(site, *state):
 
 def move_to_another_disk(site):
     site.host.add_disk(DISK, 256)
-    site.follow("BACKUP_DIRECTORY=")
+    site.follow("BACKUP_DIRECTORY=/backup")
     assert list(site.destinations()) == [ON_DISK]
     assert not site.until_backed_up(ON_DISK)["same_disk"]
 
@@ -250,28 +252,65 @@ def lost_store(site):
     assert "backup" in site.daybook("token list")
 
 
-def lost_host_with_uploads(site, starts_first):
-    def install_rclone():
-        shutil.copy(shutil.which("rclone", path=minio.PATH), site.host.path("/usr/bin"))
+def until_copied(site, client):
+    def has_all():
+        copies = json.loads(site.daybook("status --json"))["backups"].get("copies", [])
+        return any(copy.get("last_sequence", -1) >= max(client.sequences.values()) for copy in copies)
 
-    with minio.minio_server(site.desk, CLIENT) as account:
-        variables = " ".join(f"{name}={value}" for name, value in account.items())
+    until(has_all, DEADLINE_SECONDS, "the bucket has all posts", 1)
+
+
+@contextlib.contextmanager
+def lost_host_with_a_bucket(site, starts_first):
+    """Only bucket.env reaches the new host. Yields a client whose last posts are in no nightly backup."""
+    with s3_server(site.desk, host=CLIENT) as store:
         site.install()
         client = site.go_live()
-        install_rclone()
-        site.host.run(f"{variables}\n{guide('COMPLIANCE', 'docs/reference/backups.md')}")
-        site.follow("[offsite]", variables)
-        assert "uploaded" in site.daybook("status")
+        site.host.run(write_settings(store) + create_locked_bucket())
+        site.follow("cat bucket.env >>")
+        assert "which the secret opens" in site.follow("daybook verify")
+        site.host.run(f'{LOAD}daybook doctor "$BACKUP_DIRECTORY"')
+        client.post(5)
+        until_copied(site, client)
+        saved = shutil.copy(site.host.home / "bucket.env", site.desk)
+        site.replace_host()
+        site.host.run("useradd --system --user-group another")
+        if starts_first:
+            site.install()
+        else:
+            site.host.install(site.packages.deb)
+        shutil.copy(saved, site.host.home)
+        yield client
 
-        lose_host(site, starts_first)
-        install_rclone()
-        site.follow("tar -xPf", guide("copyto", "backup"))
-        assert_all_is_back(site, client)
-        assert site.destinations()[DEFAULT_DIRECTORY]["uploaded"]
-        site.host.run(f"""mv backup.tar first.tar
-            {guide("copyto", "backup")}
-            if cmp --silent backup.tar first.tar; then exit 1; fi
-            daybook verify backup.tar""")
+
+def restore_from_a_bucket(site, starts_first):
+    with lost_host_with_a_bucket(site, starts_first) as client:
+        site.follow('restore "$BACKUP_DIRECTORY"')
+        site.until_ready()
+        client.post()
+        client.assert_a_user_reads_all_posts()
+        client.report_failure("payroll")
+        until(lambda: site.message("payroll"), DEADLINE_SECONDS, "the monitor's alert arrives", 0.5)
+        until_copied(site, client)
+        site.until_idle()
+        assert "which the secret opens" in site.follow("daybook verify")
+        site.daybook("doctor")
+
+
+def rehearsal_and_break_in(site):
+    """Neither takes over the settings, so neither writes to the bucket."""
+    with lost_host_with_a_bucket(site, starts_first=False):
+        settings = "cat /etc/daybook/*.conf"
+        before = site.host.run(settings)
+        rehearse = replaced(guide("--rehearsal", "backup"), {"tar --extract -Pf daybook-keys.tar &&": ""})
+        site.host.run(f"{LOAD}BACKUP=$BACKUP_DIRECTORY\n{rehearse}")
+        site.until_ready()
+        site.daybook("doctor")
+        flags = {"--keep-tokens": replaced(guide("--until", "backup"), {"2026-03-01 14:00": "now"}).strip()}
+        said = site.host.run(replaced(guide('restore "$BACKUP_DIRECTORY"', "backup"), flags))
+        site.until_ready()
+        assert "saved-settings" in said and site.host.run(settings) == before
+        site.host.run("grep -q ^AWS_ /var/lib/daybook/saved-settings/backup.conf")
 
 
 WAITING = {f"{fault.__name__}_disk": partial(failing_disk, fault=fault) for fault in (hanging, full, unmounted)}
@@ -281,14 +320,15 @@ WORKING = {
     "lost_store": lost_store,
     "lost_host_from_a_disk": partial(lost_host, directory=ON_DISK, starts_first=False),
     "lost_host_from_a_copy_after_a_start": partial(lost_host, directory=DEFAULT_DIRECTORY, starts_first=True),
-    "lost_host_from_s3_after_a_start": partial(lost_host_with_uploads, starts_first=True),
+    "lost_host_from_s3_after_a_start": partial(restore_from_a_bucket, starts_first=True),
 }
 LONG = {
     "upgrade_with_a_timer": upgrade_with_a_timer,
     "upgrade_without_a_timer": upgrade_without_a_timer,
     "lost_host_from_a_disk_after_a_start": partial(lost_host, directory=ON_DISK, starts_first=True),
     "lost_host_from_a_copy": partial(lost_host, directory=DEFAULT_DIRECTORY, starts_first=False),
-    "lost_host_from_s3": partial(lost_host_with_uploads, starts_first=False),
+    "lost_host_from_s3": partial(restore_from_a_bucket, starts_first=False),
+    "rehearsal_and_break_in": rehearsal_and_break_in,
 }
 SCENARIOS = WAITING | WORKING | LONG
 

@@ -114,7 +114,6 @@ class Site:
     def back_up(self, address: str) -> None:
         host = self.host(address)
         defaults = {"DAYBOOK_KEEP": "14", "DAYBOOK_TOKEN_FILE": f"{host}/etc/daybook/backup-token"}
-        done = self.execute(
-            [BINARY, "backup", f"{host}/backups"], defaults | self.settings(address, "backup")
-        )
+        settings = defaults | self.settings(address, "backup")
+        done = self.execute([BINARY, "backup", settings.get("BACKUP_DIRECTORY", f"{host}/backups")], settings)
         assert done.returncode == 0, f"the exit code of the backup service: {done.stdout}"

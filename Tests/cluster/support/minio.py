@@ -1,4 +1,4 @@
-"""A real S3 server. tools/setup --checks installs MinIO and rclone from conda-forge."""
+"""A real S3 server. tools/setup --checks installs MinIO from conda-forge."""
 
 import contextlib
 import os
@@ -18,9 +18,9 @@ KEY, SECRET = "recovery-test", "recovery-test-secret"
 
 @contextlib.contextmanager
 def minio_server(directory: Path, host: str = "127.0.0.1") -> Iterator[dict[str, str]]:
-    """Yields the variables that the reader of the backup guide fills in."""
-    if not all(shutil.which(name, path=PATH) for name in ("rclone", "minio")):
-        raise SkipTest("rclone and MinIO are not installed: run tools/setup --checks")
+    """Yields its endpoint, region and key."""
+    if not shutil.which("minio", path=PATH):
+        raise SkipTest("MinIO is not installed: run tools/setup --checks")
     port = allocate(1)
 
     def serves() -> bool:
