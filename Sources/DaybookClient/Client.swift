@@ -12,6 +12,7 @@ public struct Client: Sendable {
     let gateways: Gateways
     let outbox: Outbox?
     let timeout: Duration
+    let leases: Leases = .init()
 
     /// Creates a client. It connects with its first request.
     ///
@@ -33,7 +34,7 @@ public struct Client: Sendable {
     ) throws {
         let settings = try Settings(urls: urls, token: token, ca: ca)
         gateways = try Gateways(settings, report: onError ?? { $0.writeToStandardError() })
-        outbox = try spool.map { Outbox(try Spool($0, urls: settings.urls, byteLimit: spoolLimit)) }
+        outbox = try spool.map { Outbox(try Spool($0, settings, byteLimit: spoolLimit)) }
         self.timeout = timeout
     }
 }

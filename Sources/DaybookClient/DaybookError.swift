@@ -50,10 +50,11 @@ public struct DaybookError: LocalizedError, CustomStringConvertible, Sendable {
     }
 
     /// Reads an RFC 9457 problem, or a compatible response. A proxy's error has neither.
-    init(code: Int, body: JSONValue?) {
+    /// It is never final, because another host may serve the request.
+    init(code: Int, body: JSONValue?, isFromProxy: Bool = false) {
         let status = (body?["title"] ?? body?["status"])?.string
         let isFinal =
-            status == "route-non-existent" || body?["reason"] == "upgrade-unfinished"
+            body?["reason"] == "upgrade-unfinished"
             || status == "application-crash" && body?["errors"] != nil
         let isTemporary =
             code == 408 || code == 429 || code >= 500
@@ -63,7 +64,7 @@ public struct DaybookError: LocalizedError, CustomStringConvertible, Sendable {
             "\($0["attr"]?.string ?? "?"): \(($0["detail"] ?? $0["message"])?.string ?? "?")"
         }
         self.init(
-            isTemporary && !isFinal ? .unavailable : .refused,
+            isFromProxy || isTemporary && !isFinal ? .unavailable : .refused,
             faults.isEmpty ? summary : "\(summary) \(faults.joined(separator: "; "))")
         self.code = code
         response = body

@@ -91,7 +91,8 @@ struct JSONValueTests {
         let posted = try #require(JSONValue(bytes: line)?["notes"]?.array?.first?.array)
         #expect(posted.map(\.description) == numbers)
         #expect(posted.map(\.int) == [nil, nil, nil, 0, 9_007_199_254_740_993])
-        #expect(posted[0].decimal == Decimal(string: "1.1"))
+        #expect(try posted[0].decode(Decimal.self) == Decimal(string: "1.1"))
+        #expect(Decimal(string: "1.1")?.jsonValue == "1.1")
     }
 
     @Test func `a literal takes variables, and keeps its order`() {

@@ -1,8 +1,8 @@
-"""Records an event and a job. While Daybook cannot be reached, they wait in the folder ./spool."""
+"""Records an event and a job. While Daybook cannot be reached, they wait in this program's own folder."""
 
 import daybook
 
-with daybook.Client(spool="spool") as client:
+with daybook.Client(spool="producer-spool") as client:
     event = {"script_name": "Open shop", "file_name": "Orders.fmp12", "notes": [{"outcome": "ok"}]}
     receipt = client.post(event)
     print(receipt.unique_id, "waits in the spool" if receipt.spooled else "is recorded")

@@ -1,8 +1,8 @@
-// Records an event and a job. While Daybook cannot be reached, they wait in the folder ./spool.
+// Records an event and a job. While Daybook cannot be reached, they wait in this program's own folder.
 
 import DaybookClient
 
-let client = try Client(spool: "spool")
+let client = try Client(spool: "producer-spool")
 
 let event = Event(script: "Open shop", file: "Orders.fmp12", notes: [["outcome": "ok"]])
 let receipt = try await client.post(event)

@@ -80,10 +80,8 @@ extension Double: JSONConvertible {
 }
 
 extension Decimal: JSONConvertible {
-    /// The number with all its digits. NaN becomes a string.
-    public var jsonValue: JSONValue {
-        isFinite ? JSONValue(valid: description.utf8) : description.jsonValue
-    }
+    /// A string, so that no reader of the JSON rounds it.
+    public var jsonValue: JSONValue { description.jsonValue }
 }
 
 extension Date: JSONConvertible {

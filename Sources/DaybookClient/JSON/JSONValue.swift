@@ -1,4 +1,4 @@
-public import Foundation
+import Foundation
 
 /// Any JSON value, such as a note. It keeps its text, so numbers keep all their digits, and
 /// members their order.
@@ -75,12 +75,8 @@ public struct JSONValue: Sendable, CustomStringConvertible {
         return String(decoding: bytes[1..<bytes.count - 1], as: UTF8.self)
     }
 
-    /// The value if it is written as an integer, and fits.
+    /// The value if it is written as an integer, and fits. ``decode(_:)`` reads other numbers.
     public var int: Int? { Int(description) }
-    /// The nearest `Double` if the value is a number. ``description`` has all its digits.
-    public var double: Double? { Double(description) }
-    /// The value, to 38 digits, if it is a number within the range of `Decimal`.
-    public var decimal: Decimal? { try? decode() }
     /// The value if it is `true` or `false`.
     public var bool: Bool? { Bool(description) }
 

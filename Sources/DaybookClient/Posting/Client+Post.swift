@@ -38,7 +38,8 @@ extension Client {
         }
     }
 
-    /// Sends the events that wait in the spool, and throws if some still wait after the timeout.
+    /// Sends the events that wait in the spool, and throws if some of this application still wait
+    /// after the timeout.
     public func flush() async throws {
         try await outbox?.flush(to: gateways, timeout: timeout)
     }
@@ -88,8 +89,7 @@ struct Batch: Sendable {
         var request = Request(["v1", "events"])
         request.headers["Content-Type"] = "application/x-ndjson"
         request.body = body
-        // A post that is not repeated can be spooled, and need not wait long.
-        request.silenceLimit = min(request.silenceLimit, max(timeout, .seconds(2)))
+        request.hurry(for: timeout)
         // A large request gets another second for each 128 KiB.
         request.silenceLimit += .seconds(bytes >> 17)
         return try await gateways.call(request, for: timeout) { response in
@@ -99,20 +99,24 @@ struct Batch: Sendable {
             }
             var lines: [JSONValue] = []
             while let more = try await response.rows() { lines += more }
-            let results = try zip(ids, lines).map(Self.result)
+            let results = try zip(ids, lines).map {
+                try Self.result(id: $0, line: $1, of: response)
+            }
             guard results.count == ids.count else { throw DaybookError.unexpected("too few lines") }
             return results
         }
     }
 
     /// Throws unless the line decides its event.
-    private static func result(id: String, line: JSONValue) throws -> Result<Receipt, DaybookError>
-    {
+    private static func result(id: String, line: JSONValue, of response: Response) throws -> Result<
+        Receipt, DaybookError
+    > {
         guard let code = line["code"]?.int else { throw DaybookError.unexpected("no code") }
         if code == 200 || line["status"]?.string == "mandrill-email-failed" {
             return .success(Receipt(id: id, data: line["data"] ?? [:]))
         }
-        let error = DaybookError(code: code, body: line)
+        var error = DaybookError(code: code, body: line)
+        error.retryAfter = response.retryAfter
         guard error.kind == .refused, code != 401 else { throw error }
         return .failure(error)
     }

@@ -1,11 +1,13 @@
 // How posts use the spool, together with other tasks and programs:
 // 1. A post first sends what waits, unless somebody else holds the sender's lock.
-// 2. If nothing waits then, it goes to the cluster directly. Otherwise, or if the cluster is
-//    unavailable, it is appended to the spool.
+// 2. If nothing waits then, it goes to the cluster directly. Otherwise, or if that request
+//    fails, it is appended to the spool.
 // 3. A writer tries the lock after appending, and a sender looks at the folder after unlocking.
 //    So one of them sees a file that arrives while the sender finishes.
 // 4. A file is removed only when each of its events is recorded, or kept in `refused/`.
 // 5. After a failure, posts go straight to the spool for a growing time.
+// 6. A sender leaves the files of a token that is known to be another application's. It sends all
+//    others, so that a token can be corrected or replaced.
 
 import Foundation
 import Synchronization
@@ -18,6 +20,9 @@ final class Outbox: Sendable {
 
     private let spool: Spool
     private let pause: Mutex<Pause> = .init(Pause())
+    /// The ids of the tokens whose files are another application's.
+    private let foreign: Mutex<Set<String>> = .init([])
+    private let hasPosted: Atomic<Bool> = .init(false)
 
     init(_ spool: Spool) { self.spool = spool }
 
@@ -27,12 +32,10 @@ final class Outbox: Sendable {
     {
         if try await sendWaitingUnlessPaused(to: gateways) {
             do {
-                let results = try await batch.send(to: gateways, for: .zero)
+                let results = try await send(batch, to: gateways, timeout: .zero)
                 pause.withLock { $0 = Pause() }
                 return results
-            } catch let error as DaybookError
-                where error.kind == .unavailable
-            {
+            } catch let error as DaybookError {
                 beginPause(after: error, gateways)
             }
         }
@@ -73,7 +76,7 @@ final class Outbox: Sendable {
         // Even a post waits briefly, because steady posts would never let the other sender finish.
         let patience = max(timeout, .milliseconds(100))
         var deadline = ContinuousClock.now + patience
-        while try await !spool.perform({ try $0.waiting().isEmpty }) {
+        while try await !isEmpty() {
             guard let lock = try await spool.perform({ try $0.lockForSending() }) else {
                 guard .now < deadline else { return false }
                 try await Task.sleep(for: .milliseconds(10))
@@ -83,7 +86,7 @@ final class Outbox: Sendable {
                 try? lock.close()
                 deadline = .now + patience
             }
-            var files = try await spool.perform { try $0.claimWaiting() }[...]
+            var files = try await sendable(to: gateways, timeout: timeout)[...]
             while !files.isEmpty {
                 var bytes = 0
                 let fitting = files.prefix(Batch.countLimit).prefix {
@@ -98,6 +101,52 @@ final class Outbox: Sendable {
         return true
     }
 
+    private func isEmpty() async throws -> Bool {
+        let writers = foreign.withLock { $0 }
+        return try await spool.perform { try $0.isEmpty(ignoring: writers) }
+    }
+
+    /// The waiting files, without those of other applications, which are reported once.
+    private func sendable(to gateways: Gateways, timeout: Duration) async throws -> [Spool.File] {
+        let (files, known) = try await spool.perform { try ($0.claimWaiting(), $0.applications()) }
+        for writer in Set(files.map(\.writer)) where writer != spool.tokenID {
+            guard let other = known[writer],
+                try await other != application(at: gateways, timeout: timeout),
+                foreign.withLock({ $0.insert(writer).inserted })
+            else { continue }
+            let message =
+                "events in \(spool.folder) wait for a token of the application \"\(other)\". "
+                + "If they are this program's, delete spool.json there"
+            gateways.report(DaybookError(.spool, message))
+        }
+        return foreign.withLock { writers in files.filter { !writers.contains($0.writer) } }
+    }
+
+    /// The token's application, which the cluster is asked for unless the spool has it.
+    private func application(at gateways: Gateways, timeout: Duration) async throws -> String {
+        if let own = try await spool.perform({ try $0.applications()[$0.tokenID] }) { return own }
+        var request = Request(["v1", "self"])
+        request.hurry(for: timeout)
+        let own = try await gateways.call(request, for: timeout) { response in
+            try await response.check()
+            return try await response.json()["application"]?.string ?? ""
+        }
+        _ = try await spool.perform { try $0.applications(storing: own) }
+        return own
+    }
+
+    private func send(_ batch: Batch, to gateways: Gateways, timeout: Duration) async throws
+        -> [Result<Receipt, DaybookError>]
+    {
+        let results = try await batch.send(to: gateways, for: timeout)
+        // The events are recorded, so a failure to note that in the spool must not hide their receipts.
+        if !hasPosted.exchange(true, ordering: .relaxed) {
+            try? await spool.perform { try $0.bind() }
+            _ = try? await application(at: gateways, timeout: .zero)
+        }
+        return results
+    }
+
     private func send(_ files: [Spool.File], to gateways: Gateways, timeout: Duration) async throws
     {
         let contents = try await spool.perform { try files.map($0.lines(of:)) }
@@ -108,7 +157,7 @@ final class Outbox: Sendable {
         }
         var results: ArraySlice<Result<Receipt, DaybookError>> = []
         for batch in batches where !batch.lines.isEmpty {
-            results += try await batch.send(to: gateways, for: timeout)
+            results += try await send(batch, to: gateways, timeout: timeout)
         }
         for (file, lines) in zip(files, contents) {
             var refusals: [(line: [UInt8], error: DaybookError)] = []

@@ -54,14 +54,14 @@ extension Client {
             let outcome: JSONValue = [
                 "outcome": "failed", "error": "\(type(of: error))", "message": message,
             ]
-            try? await record("stop", of: run, required: false) {
+            try? await record("stop or a note", of: run, required: false) {
                 try await stop(event, run, outcome)
             }
             throw error
         }
         let stated = run.notes.withLock { $0 }.compactMap { $0["outcome"]?.string?.lowercased() }
         let outcome = stated.last { $0 == "ok" || $0 == "failed" } ?? "ok"
-        try await record("stop", of: run, required: required) {
+        try await record("stop or a note", of: run, required: required) {
             try await stop(event, run, ["outcome": outcome])
         }
         return value
@@ -93,7 +93,8 @@ extension Client {
             // A task of its own does not inherit the job's cancellation.
             try await Task(operation: post).value
         } catch let error as DaybookError where !required {
-            gateways.report(error.prefixed("recording the \(part) of the run \(run.id)"))
+            let fate = error.kind == .unavailable ? "may be lost" : "is lost"
+            gateways.report(error.prefixed("the \(part) of the run \(run.id) \(fate)"))
         }
     }
 }

@@ -2,42 +2,52 @@ import Foundation
 
 /// The folder in which events wait. The Python library uses the same format, even at the same time:
 ///
-/// - `spool.json` has the format's version, and the URLs that the events are meant for.
+/// - `spool.json` has the format's version, the URLs that the events are meant for, and whether Daybook
+///   has answered there. It also has the application of each token that has posted, by its public id.
 /// - A waiting file is the NDJSON of one request. It appears whole and synced, under `write.lock`.
 /// - The one sender holds `send.lock`, and moves events that are refused for good to `refused/`.
 ///
 /// Its methods block, so tasks call them through ``perform(_:)``.
 struct Spool: Sendable {
-    /// A waiting file, named `STAMP-BYTES.ndjson`. Stamps have 20 digits, and rise.
+    /// A waiting file, named `STAMP-BYTES-ID.ndjson`. Stamps have 20 digits, and rise.
     struct File: Equatable {
         let stamp: UInt64
         let bytes: Int
+        /// The id of the token whose client wrote the file. It is empty if the token was malformed.
+        var writer: String = ""
 
-        var name: String { "\(String(stamp).zeroPadded(to: 20))-\(bytes).ndjson" }
+        var name: String {
+            "\(String(stamp).zeroPadded(to: 20))-\(bytes)\(writer.isEmpty ? "" : "-")\(writer).ndjson"
+        }
     }
 
     private struct Label: Codable, Equatable {
         let version: Int
         let urls: [String]?
+        var answered: Bool?
+        var applications: [String: String]?
     }
 
     /// With this many waiting files, posts throw.
     private static let fileLimit: Int = 100_000
 
     let folder: String
+    let tokenID: String
     private let urls: [String]
     private let byteLimit: Int
     private let queue: DispatchQueue = .init(label: "daybook.spool")
 
-    init(_ path: String, urls: [String], byteLimit: Int) throws {
+    init(_ path: String, _ settings: Settings, byteLimit: Int) throws {
         guard !path.isEmpty else { throw DaybookError(.configuration, "the spool's path is empty") }
         folder = URL(filePath: NSString(string: path).expandingTildeInPath).path
-        self.urls = urls
+        urls = settings.urls
+        let id = settings.token.prefixMatch(of: #/dbk_[a-z]+_([0-9a-f]{16})_/#)?.1
+        tokenID = String(id ?? "")
         self.byteLimit = byteLimit
         _ = try translatingErrors { _ in
             try makeFolder(folder)
             try makePrivate()
-            return try claimWaiting()
+            return try applications()
         }
     }
 
@@ -49,24 +59,35 @@ struct Spool: Sendable {
         }
     }
 
-    func waiting() throws -> [File] {
-        try FileManager.default.contentsOfDirectory(atPath: folder).compactMap(File.init(name:))
-            .sorted { $0.stamp < $1.stamp }
+    /// Whether no file waits, apart from those of `writers`.
+    func isEmpty(ignoring writers: Set<String>) throws -> Bool {
+        try names().lazy.compactMap(File.init(name:)).allSatisfy { writers.contains($0.writer) }
     }
 
-    /// The waiting files. Throws if they are meant for another cluster.
-    func claimWaiting() throws -> [File] { try whileWriting { $0 } }
+    /// The waiting files, oldest first. Throws if they are meant for another cluster.
+    func claimWaiting() throws -> [File] {
+        try whileWriting { files, _ in files }.sorted { $0.stamp < $1.stamp }
+    }
+
+    /// The known application of each token id. `own` is first stored as that of this client's token.
+    func applications(storing own: String? = nil) throws -> [String: String] {
+        try whileWriting(storing: own) { _, applications in applications }
+    }
+
+    /// Notes that Daybook has answered. Until then, other URLs may replace this client's.
+    func bind() throws { try whileWriting(answered: true) { _, _ in } }
 
     /// Returns when the file is durable.
     func append(_ body: [UInt8]) throws {
-        try whileWriting { files in
+        try whileWriting { files, _ in
             let bytes = files.reduce(body.count) { $0 + $1.bytes }
             guard files.count < Self.fileLimit, bytes <= byteLimit else {
                 let limits = "\(byteLimit) bytes and \(Self.fileLimit) files"
                 throw DaybookError(.spool, "the spool \(folder) is full: it takes \(limits)")
             }
             let now = UInt64(max(0, Date().timeIntervalSince1970 * 1e9))
-            let file = File(stamp: max(now, (files.last?.stamp ?? 0) + 1), bytes: body.count)
+            let stamp = files.reduce(now) { max($0, $1.stamp + 1) }
+            let file = File(stamp: stamp, bytes: body.count, writer: tokenID)
             try write(body, to: file.name, in: folder)
         }
     }
@@ -92,12 +113,15 @@ struct Spool: Sendable {
     }
 
     /// Calls `work` with the waiting files, while the folder is locked and names this cluster.
-    private func whileWriting<Value>(_ work: ([File]) throws -> Value) throws -> Value {
+    private func whileWriting<Value>(
+        storing application: String? = nil, answered: Bool = false,
+        _ work: ([File], [String: String]) throws -> Value
+    ) throws -> Value {
         let lock = try lock("write.lock", LOCK_EX)
         defer { try? lock?.close() }
-        let files = try waiting()
+        let files = try names().compactMap(File.init(name:))
         let path = "\(folder)/spool.json"
-        let own = Label(version: 1, urls: urls)
+        var own = Label(version: 1, urls: urls)
         var label: Label?
         if FileManager.default.fileExists(atPath: path) {
             label = try JSONDecoder().decode(
@@ -108,16 +132,23 @@ struct Spool: Sendable {
             throw DaybookError(
                 .spool, "the spool \(folder) has version \(label.version): \(advice)")
         }
-        if let others = label?.urls, !files.isEmpty, Set(others).isDisjoint(with: urls) {
+        let bound = label?.answered == true ? label?.urls ?? [] : []
+        let isOther = Set(bound).isDisjoint(with: urls)
+        if isOther, !bound.isEmpty, !files.isEmpty {
             throw DaybookError(
                 .spool,
-                "the events in \(folder) wait for \(others.joined(separator: ", ")): use another "
-                    + "folder, or delete its spool.json if that cluster has moved")
+                "events in \(folder) wait for \(bound.joined(separator: ", ")). To send them, use that "
+                    + "address, or delete spool.json there if the cluster has moved. Another cluster "
+                    + "needs another folder")
         }
+        own.answered = answered || !isOther
+        var applications = label?.applications ?? [:]
+        if let application { applications[tokenID] = application }
+        own.applications = applications
         if label != own {
             try write(JSONValue(encoding: own).bytes, to: "spool.json", in: folder)
         }
-        return try work(files)
+        return try work(files, applications)
     }
 
     private func translatingErrors<Value>(_ work: (Spool) throws -> Value) throws -> Value {
@@ -130,6 +161,10 @@ struct Spool: Sendable {
     }
 
     // The file system.
+
+    private func names() throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: folder)
+    }
 
     private func makeFolder(_ path: String) throws {
         guard !FileManager.default.fileExists(atPath: path) else { return }
@@ -200,11 +235,17 @@ struct Spool: Sendable {
 extension Spool.File {
     /// nil for any other name than that of a waiting file.
     init?(name: String) {
-        let parts = name.dropLast(".ndjson".count).split(separator: "-")
-        guard parts.count == 2, let stamp = UInt64(parts[0]), stamp < .max,
-            let bytes = UInt32(parts[1])
+        guard name.hasSuffix(".ndjson") else { return nil }
+        let parts = name.utf8.dropLast(".ndjson".utf8.count)
+            .split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false).map(
+                Substring.init)
+        let writer = parts.count == 3 ? parts[2] : ""
+        // A number with a sign or an extra zero would not give the same name again.
+        guard parts.count == 2 || writer.utf8.count == 16 && UInt64(writer, radix: 16) != nil,
+            parts[0].utf8.count == 20, parts[0].first != "+", let stamp = UInt64(parts[0]),
+            stamp < .max,
+            let bytes = UInt32(parts[1]), parts[1] == String(bytes)
         else { return nil }
-        self.init(stamp: stamp, bytes: Int(bytes))
-        guard self.name == name else { return nil }
+        self.init(stamp: stamp, bytes: Int(bytes), writer: String(writer))
     }
 }

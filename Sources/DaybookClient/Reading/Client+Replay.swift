@@ -108,11 +108,16 @@ private final class Replay {
         self.host = host
     }
 
-    /// The rows that have arrived. After an error the stream is closed, and the cursor unchanged.
+    /// The rows of the next whole lines. After an error the stream is closed, and the cursor unchanged.
     private func read() async throws -> [Row] {
         let response = stream.take()
-        guard let lines = try await response?.rows() else {
-            throw DaybookError.unexpected("the replay ended early")
+        var lines: [JSONValue] = []
+        // An empty or partial line is no progress, and must not renew the time limit.
+        while lines.isEmpty {
+            guard let more = try await response?.rows() else {
+                throw DaybookError.unexpected("the replay ended early")
+            }
+            lines = more
         }
         var position = try cursor.get()
         var rows: [Row] = []

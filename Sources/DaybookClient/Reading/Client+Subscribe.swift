@@ -1,11 +1,13 @@
 // A subscription's reader repeats these steps:
 // 1. It asks for a page under its random lease, and waits while another reader has the lease.
-// 2. If the subscription is missing, it delivers a restart, and only then creates it. A crash in
-//    between repeats the restart, so no copy is left stale.
+//    The client's next loop takes over the lease of one that has ended.
+// 2. If the subscription is missing, it checks the settings, delivers a restart, and only then
+//    creates it. A crash in between repeats the restart, so no copy is left stale.
 // 3. It delivers the page, and acknowledges it with the page's log and generation. If either has
 //    changed, the next page says where to go on.
 
 import Foundation
+import Synchronization
 
 extension Client {
     /// Reads the log while the cluster remembers the position, until the task is cancelled or an
@@ -21,30 +23,36 @@ extension Client {
     ///
     /// - Parameters:
     ///   - name: The subscription. If it is missing, a ``Row/restart(_:)`` is delivered, and it is
-    ///     created.
-    ///   - start: The sequence at which a new subscription begins.
+    ///     created at the log's beginning.
     ///   - query: Selects revisions. An existing subscription must have the same.
     ///   - limit: The most rows in a page, up to 10,000; by default 1,000.
     ///   - isolation: The actor on which `process` runs; by default the caller's.
     ///   - process: Gets each page that has rows.
     public func subscribe(
-        _ name: String, from start: Int = 0, query: String? = nil, limit: Int? = nil,
+        _ name: String, query: String? = nil, limit: Int? = nil,
         isolation: isolated (any Actor)? = #isolation, _ process: ([Row]) async throws -> Void
     ) async throws {
-        let subscription = Subscription(gateways: gateways, name: name, query: query, limit: limit)
+        let ended = leases.ended.withLock { $0.removeValue(forKey: name) }
+        let lease = ended ?? UUID().uuidString.lowercased().filter { $0 != "-" }
+        // A loop that only waited must not replace the lease that holds the subscription.
+        var hadLease = ended != nil
+        defer { if hadLease { leases.ended.withLock { $0[name] = lease } } }
+        let subscription = Subscription(
+            gateways: gateways, name: name, query: query, limit: limit, lease: lease)
         var isFirst = true
         var reported: Set<String> = []
         while true {
             defer { isFirst = false }
             let page = try await subscription.page(waits: !isFirst)
             guard let rows = page.rows else {
+                try await subscription.check()
                 let cursor = Cursor(log: page.log).description
                 try await process([.restart(Restart(reason: "missing", cursor: cursor))])
-                // A subscription that went missing may have been lost with the log of `start`.
-                try await subscription.create(from: isFirst ? start : 0)
+                try await subscription.create()
                 continue
             }
-            if isFirst, query != nil { try await subscription.create(from: start) }
+            hadLease = true
+            if isFirst, query != nil { try await subscription.create() }
             gateways.report(
                 mayLack: page.body.mayLack, in: "subscription \(name)", reported: &reported)
             if !rows.isEmpty { try await process(rows) }
@@ -53,19 +61,28 @@ extension Client {
     }
 }
 
+/// The lease of each subscription whose loop has ended.
+final class Leases: Sendable {
+    let ended: Mutex<[String: String]> = .init([:])
+}
+
 private struct Subscription {
     struct Page {
         let log: String
         /// nil if the subscription is missing.
         var rows: [Row]?
         var body: JSONValue = [:]
+
+        var hasRestart: Bool {
+            (rows ?? []).contains { if case .restart = $0 { true } else { false } }
+        }
     }
 
     let gateways: Gateways
     let name: String
     let query: String?
     let limit: Int?
-    private let lease: String = UUID().uuidString.lowercased().filter { $0 != "-" }
+    let lease: String
 
     func page(waits: Bool) async throws -> Page {
         var request = Request(
@@ -79,9 +96,12 @@ private struct Subscription {
                 return try await gateways.call(request, for: nil, read: page(in:))
             } catch let error as DaybookError where error.status == "no-such-subscription" {
                 return Page(log: error.log ?? "")
-            } catch let error as DaybookError where error.status == "subscription-in-use" {
+            } catch var error as DaybookError where error.status == "subscription-in-use" {
                 if !isStandby {
-                    gateways.report(error.prefixed("waiting for subscription \(name)"))
+                    error.message =
+                        "subscription \(name) waits for another reader's lease. "
+                        + "If that reader has ended, this takes about a minute at most"
+                    gateways.report(error)
                 }
                 isStandby = true
                 try await Task.sleep(for: min(error.retryAfter ?? .seconds(1), .seconds(5)))
@@ -102,12 +122,29 @@ private struct Subscription {
         return Page(log: cursor.log, rows: rows, body: body)
     }
 
+    /// Throws if a creation would be refused. An invalid `from` makes the server only list the faults.
+    func check() async throws {
+        do {
+            try await create(from: -1)
+        } catch let error as DaybookError {
+            guard let code = error.code, let all = error.response?["errors"]?.array else {
+                throw error
+            }
+            let faults = all.filter { $0["attr"]?.string != "from" }
+            if faults.isEmpty { return }
+            let body: JSONValue = [
+                "title": error.status, "detail": "The subscription is invalid.", "errors": faults,
+            ]
+            throw DaybookError(code: code, body: body)
+        }
+    }
+
     /// Also succeeds if it exists with the same settings.
-    func create(from start: Int) async throws {
+    func create(from start: Int = 0) async throws {
         let settings = JSONValue(members: [
             ("name", name), ("from", start), ("removals", true), ("q", query),
         ])
-        try await send(Request(["v1", "subscriptions"], json: settings))
+        _ = try await send(Request(["v1", "subscriptions"], json: settings))
     }
 
     func acknowledge(_ page: Page) async throws {
@@ -119,7 +156,14 @@ private struct Subscription {
         request.headers["Daybook-Log"] = page.log
         let outdated: [String?] = ["subscription-reset", "other-log", "no-such-subscription"]
         do {
-            try await send(request)
+            let next = try await send(request)["next_sequence"]?.int
+            if page.hasRestart, next != 0 {
+                throw DaybookError(
+                    .refused,
+                    "an older leader let subscription \(name) pass a restart, so the copy is incomplete. "
+                        + "Finish the upgrade, and run `daybook subscription reset \(name) --from 0`"
+                )
+            }
         } catch let error as DaybookError where outdated.contains(error.status) {
             return
         } catch let error as DaybookError where error.status == "subscription-in-use" {
@@ -128,10 +172,10 @@ private struct Subscription {
         }
     }
 
-    private func send(_ request: Request) async throws {
+    private func send(_ request: Request) async throws -> JSONValue {
         try await gateways.call(request, for: nil) { response in
             try await response.check()
-            _ = try await response.body()
+            return try await response.json()
         }
     }
 }

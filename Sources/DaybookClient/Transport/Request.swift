@@ -23,6 +23,11 @@ struct Request: Sendable {
         if json != nil { headers["Content-Type"] = "application/json" }
     }
 
+    /// Shortens the silence limit to the timeout, because a post that can be spooled need not wait long.
+    mutating func hurry(for timeout: Duration) {
+        silenceLimit = min(silenceLimit, max(timeout, .seconds(2)))
+    }
+
     /// Dots are encoded too, so that nobody resolves the name `..` as a path.
     private static func encode(_ text: String) -> String {
         text.utf8.map { byte in

@@ -23,6 +23,10 @@ final class Response {
 
     deinit { cancel() }
 
+    var retryAfter: Duration? {
+        headers["retry-after"].flatMap { UInt16($0) }.map { .seconds(min($0, 60)) }
+    }
+
     func body() async throws -> [UInt8] {
         var body: [UInt8] = []
         while let part = try await read() {
@@ -50,11 +54,11 @@ final class Response {
     func check() async throws {
         if code == 200, headers["daybook-log"] != nil { return }
         guard code != 200 else { throw DaybookError.unexpected("it is not from Daybook") }
-        var error = DaybookError(code: code, body: JSONValue(bytes: try await body()))
-        error.log = headers["daybook-log"]
-        error.retryAfter = headers["retry-after"].flatMap { UInt16($0) }.map {
-            .seconds(min($0, 60))
-        }
+        let log = headers["daybook-log"]
+        var error = DaybookError(
+            code: code, body: JSONValue(bytes: try await body()), isFromProxy: log == nil)
+        error.log = log
+        error.retryAfter = retryAfter
         throw error
     }
 

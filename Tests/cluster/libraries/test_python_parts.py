@@ -5,6 +5,7 @@ import re
 import stat
 import time
 from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
 
 import pytest
 from daybook import Restart, SpoolError, _json, _posting, _spool
@@ -46,6 +47,11 @@ def test_a_rows_cursor_continues_behind_it_and_a_restart_comes_once(rng):
 def test_a_huge_number_in_a_note_does_not_stop_a_reader():
     ((row, _),) = _json.decode_lines(b'\n{"sequence":1,"notes":[%b]}\n\n' % (b"7" * 5000))
     assert (row["sequence"], str(row["notes"][0])) == (1, "7" * 5000)
+
+
+def test_numbers_that_json_cannot_keep_become_text_as_in_swift():
+    notes = [Decimal("1.1"), float("nan"), {"ü": float("-inf")}, 0.1]
+    assert _json.encode(notes).decode() == '["1.1","nan",{"ü":"-inf"},0.1]'
 
 
 def test_rows_keep_the_text_that_the_server_sent(rng):
@@ -142,13 +148,19 @@ def test_the_files_of_a_spool(tmp_path):
     Spool(tmp_path, [A], 100).add([b"{}", b"[]"])
     (waiting,) = tmp_path.glob("*.ndjson")
     assert re.fullmatch(r"\d{20}-6\.ndjson", waiting.name) and waiting.read_bytes() == b"{}\n[]\n"
-    assert json.loads((tmp_path / "spool.json").read_text()) == {"version": 1, "urls": [A]}
+    assert json.loads((tmp_path / "spool.json").read_text()) == {
+        "version": 1,
+        "urls": [A],
+        "answered": False,
+        "applications": {},
+    }
     assert stat.S_IMODE(tmp_path.stat().st_mode) == 0o700
     assert {stat.S_IMODE(file.stat().st_mode) for file in tmp_path.iterdir()} == {0o600}
 
 
 def test_waiting_events_never_go_to_another_cluster(tmp_path):
     first, other = Spool(tmp_path, [A, B], 100), Spool(tmp_path, [C], 100)
+    first.bind()
     first.add([b"{}"])
     for use in (other.waiting, lambda: other.add([b"{}"]), lambda: Spool(tmp_path, [C], 100)):
         with pytest.raises(SpoolError, match=f"wait for {A}, {B}"):

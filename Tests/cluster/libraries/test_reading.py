@@ -86,6 +86,9 @@ def test_a_replay_continues_where_it_was_cut(host, proxy, start_driver, language
     proxy.choose = cut
     assert ids(driver.items("replay")) == names
     assert len(proxy.spoiled(Fault.CUT)) == 5
+    # Part of a row is no progress, so the time limit ends these attempts.
+    proxy.always(Fault.CUT)
+    assert proxy.url in start_driver(language, timeout=0.2).refusal("replay").text
 
 
 def test_a_cursor_of_one_language_serves_the_other(host, start_driver):
@@ -148,6 +151,28 @@ def test_a_page_is_acknowledged_only_when_the_caller_has_finished(host, proxy, s
     assert ids([first, second]) == ["first", "second"]
     driver.fail()
     assert subscription(host, "copy")["next_sequence"] == second["sequence"]
+    # The next loop has the same lease, and so does not wait.
+    driver.begin("subscribe", name="copy", limit=1)
+    assert driver.item() == [second]
+    assert not any(each.status == 409 for each in proxy.exchanges)
+
+
+def test_an_invalid_subscription_is_refused_before_its_restart(start_driver, language):
+    driver = start_driver(language)
+    for wrong in ({"name": "My Copy"}, {"query": "outcome:maybe"}, {"query": "started:>-7d"}):
+        error = driver.refusal("subscribe", **{"name": "copy"} | wrong)
+        assert error.status == "invalid-param" and "from:" not in error.text
+
+
+def test_a_restart_that_the_leader_only_passes_is_an_error(host, proxy, start_driver, language):
+    """A leader of 0.7.0 takes a restart row for any other, as this one does for a row that the proxy adds."""
+    append(host, "first")
+    restart = b'"events":[{"sequence":0,"restart":{"reason":"restored"}},'
+    proxy.rewrite = lambda _, content: content.replace(b'"events":[', restart)
+    driver = start_driver(language)
+    assert first_page(driver, "copy")[0]["kind"] == "restart"
+    with pytest.raises(LibraryError, match="subscription reset copy --from 0"):
+        driver.rest()
 
 
 def test_a_subscription_without_removals_is_refused(host, start_driver, language):
@@ -182,6 +207,7 @@ def test_a_slow_reader_and_its_standby_make_progress(host, proxy, start_driver):
     for name, (slow, standby) in pairs.items():
         [first] = standby.item()
         assert first["unique_id"] == "first"
+        assert len([report for report in standby.reports if "another reader's lease" in report]) == 1
         # The slow reader has lost its lease, but its work counts.
         slow.reply("next")
         until(

@@ -119,7 +119,8 @@ def test_a_refused_waiting_event_is_kept_and_reported(host, proxy, start_driver,
 def test_a_wrong_token_leaves_the_events_waiting(host, proxy, start_driver, spool, language):
     token = host.token[:-4] + ("aaaa" if host.token[-4:] != "aaaa" else "bbbb")
     wrong = start_driver(language, spool=str(spool), token=token)
-    fill(proxy, wrong, event("first"), event("second"))
+    assert all(wrong.call("post", event=event(name))["spooled"] for name in ("first", "second"))
+    assert f"wait in {spool}" in wrong.reports[0]
     files = waiting(spool)
     error = wrong.refusal("flush")
     assert error.status == "invalid-token" and token not in error.text + "".join(wrong.reports)
@@ -128,11 +129,64 @@ def test_a_wrong_token_leaves_the_events_waiting(host, proxy, start_driver, spoo
     assert recorded(host) == ["first", "second"]
 
 
+def test_waiting_events_go_with_any_token_of_their_application(host, proxy, start_driver, spool, language):
+    stranger, rotated = (
+        host.run("token", "create", "--application", name).stdout.strip() for name in ("shop", "planox2")
+    )
+    writer = start_driver(language, spool=str(spool))
+    post_directly(writer, event("direct"))
+    fill(proxy, writer, event("waiting"))
+    files = waiting(spool)
+    for each in LANGUAGES:
+        driver = start_driver(each, spool=str(spool), token=stranger)
+        driver.call("flush")
+        post_directly(driver, event(f"shop-{each}"))
+        assert len([report for report in driver.reports if '"planox2"' in report]) == 1
+        assert waiting(spool) == files
+    secret = host.token.split("_", 3)[3]
+    assert secret[:8] not in str(files) + (spool / "spool.json").read_text()
+    start_driver(other(language), spool=str(spool), token=rotated).call("flush")
+    assert {row["unique_id"]: row["application"] for row in host.replay() if "unique_id" in row} == {
+        "direct": "planox2",
+        "waiting": "planox2",
+        "shop-python": "shop",
+        "shop-swift": "shop",
+    }
+
+
+def test_a_spooled_run_with_too_many_notes_still_stops(host, proxy, start_driver, spool, language):
+    driver = start_driver(language, spool=str(spool))
+    proxy.always(Fault.UNSENT)
+    driver.items("run", script="Import", file="Orders.fmp12", note="x" * 70_000)
+    proxy.always(Fault.NONE)
+    driver.call("flush")
+    assert [row["outcome"] for row in host.replay(token=host.token)] == ["running", "ok"]
+    assert any("64 KiB" in report for report in driver.reports)
+
+
+def test_a_proxys_own_refusal_is_an_outage(host, proxy, start_driver, spool, language):
+    proxy.always(Fault.FORBID)
+    assert not start_driver(language, urls=[proxy.url, host.url]).call("post", event=event("first"))[
+        "spooled"
+    ]
+    assert start_driver(language, spool=str(spool)).call("post", event=event("second"))["spooled"]
+    assert recorded(host) == ["first"]
+
+
 def test_waiting_events_go_to_no_other_destination(host, proxy, start_driver, spool, language):
-    fill(proxy, start_driver(language, spool=str(spool)), event("first"))
+    writer = start_driver(language, spool=str(spool))
+    post_directly(writer, event("direct"))
+    fill(proxy, writer, event("first"))
     driver = start_driver(other(language))
     with pytest.raises(LibraryError) as raised:
         driver.call("open", spool=str(spool), urls=[host.url])
         driver.call("flush")
     assert proxy.url in raised.value.text
-    assert recorded(host) == []
+    assert recorded(host) == ["direct"]
+
+
+def test_an_address_that_never_answered_can_be_corrected(host, proxy, start_driver, spool, language):
+    post_directly(start_driver(language, spool=str(spool), urls=[host.url]), event("direct"))
+    fill(proxy, start_driver(language, spool=str(spool)), event("first"))
+    start_driver(other(language), spool=str(spool), urls=[host.url]).call("flush")
+    assert recorded(host) == ["direct", "first"]

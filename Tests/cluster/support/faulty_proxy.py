@@ -35,6 +35,8 @@ class Fault(enum.Enum):
     DELAY = enum.auto()
     # The gateway responds, and the client hears nothing until it gives up.
     HOLD = enum.auto()
+    # The proxy itself responds with 403, and the gateway never gets the request.
+    FORBID = enum.auto()
 
 
 @dataclass
@@ -129,6 +131,9 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
         self.server.exchanges.append(exchange)
         if exchange.fault == Fault.UNSENT or len(body) < length:
             raise ConnectionAbortedError
+        if exchange.fault == Fault.FORBID:
+            self.send_error(403)
+            return
         left_out = (*FRAMING_HEADERS, "accept-encoding") if rewrite else FRAMING_HEADERS
         headers = {name: value for name, value in self.headers.items() if name.lower() not in left_out}
         self.gateway.request(self.command, self.path, body or None, headers)

@@ -73,7 +73,7 @@ final class Command {
         try Client(
             urls: arguments["urls"]?.decode(), token: self["token"], ca: self["ca"],
             spool: self["spool"], spoolLimit: arguments["spool_bytes"]?.int ?? 1 << 30,
-            timeout: .seconds(arguments["timeout"]?.double ?? 30),
+            timeout: .seconds(arguments["timeout"]?.decode(Double.self) ?? 30),
             onError: { say(["report": $0.description]) })
     }
 

@@ -1,7 +1,7 @@
 """Post, replay and search the audit events of a Daybook cluster. Begin with `Client`."""
 
 from ._client import Client
-from ._errors import Error, MayLack, PartlyRefused, Refused, SpoolError, Unavailable
+from ._errors import Error, MayLack, Refused, SpoolError, Unavailable
 from ._rows import Event, Receipt, Removal, Restart, Row
 from ._run import Run
 
@@ -12,7 +12,6 @@ __all__ = [
     "Error",
     "Event",
     "MayLack",
-    "PartlyRefused",
     "Receipt",
     "Refused",
     "Removal",

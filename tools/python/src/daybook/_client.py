@@ -4,12 +4,11 @@ import logging
 import os
 import sys
 from collections.abc import Generator, Iterable, Mapping
-from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
-from ._errors import Error, ErrorHandler, PartlyRefused, Refused
+from ._errors import Error, ErrorHandler, Refused
 from ._posting import Poster
-from ._reading import Reading
+from ._reading import Leases, Reading
 from ._rows import Cursor, Event, Receipt, Row
 from ._run import Run
 from ._settings import FilePath, read_token, read_urls
@@ -56,9 +55,12 @@ class Client:
             except Exception:
                 _logger.exception("daybook: on_error failed for: %s", error)
 
-        urls = read_urls(urls)
-        self._transport = Transport(urls, read_token(token), ca, timeout, report)
-        self._poster = Poster(self._transport, None if spool is None else Spool(spool, urls, spool_bytes))
+        urls, token = read_urls(urls), read_token(token)
+        self._transport = Transport(urls, token, ca, timeout, report)
+        self._poster = Poster(
+            self._transport, None if spool is None else Spool(spool, urls, spool_bytes, token)
+        )
+        self._leases: Leases = {}
 
     def post(self, event: Mapping[str, Any]) -> Receipt:
         """Records an event, and returns once it is in the cluster or in the spool.
@@ -68,7 +70,7 @@ class Client:
         unknown members, so put your own data into the list `notes`.
 
         Raises:
-            Refused: The event or the token is not valid.
+            Refused: The event is not valid, or there is no spool and the token is refused.
             Unavailable: There is no spool, and no host took the event in time.
             SpoolError: The event had to wait, and the spool could not take it.
         """
@@ -80,9 +82,9 @@ class Client:
     def post_many(self, events: Iterable[Mapping[str, Any]]) -> list[Receipt]:
         """Records events in order, with many in each request.
 
-        A refused event does not stop the others, and `PartlyRefused` is raised at the end. After any other
-        error, some events may be recorded. Posting them again is safe if they have their own `unique_id`
-        and `start_time`.
+        A refused event does not stop the others, and `Refused` is raised at the end. Any `Error` has the
+        `results` so far. Events beyond them may be recorded too; posting them again is safe if they have
+        their own `unique_id` and `start_time`.
         """
         results = self._poster.post(events)
         receipts = [result for result in results if isinstance(result, Receipt)]
@@ -90,14 +92,12 @@ class Client:
             return receipts
         index, first = next(pair for pair in enumerate(results) if isinstance(pair[1], Refused))
         count = len(results) - len(receipts)
-        error = PartlyRefused(
-            f"{count} of {len(results)} events were refused, first at index {index}: {first}"
-        )
+        error = Refused(f"{count} of {len(results)} events were refused, first at index {index}: {first}")
         vars(error).update(vars(first), results=results)
         raise error
 
     def flush(self) -> None:
-        """Sends the events that wait in the spool, and raises if some still wait."""
+        """Sends the events that wait in the spool, and raises if some of this application still wait."""
         self._poster.flush()
 
     def run(
@@ -126,33 +126,30 @@ class Client:
         *,
         follow: bool = False,
         query: str | None = None,
-        fields: str | Iterable[str] | None = None,
+        fields: list[str] | None = None,
     ) -> Generator[Row, None, None]:
         """Yields every revision in order, with the removals and restarts that keep a copy right.
 
         `after` is the `cursor` of the last row that was processed. With `follow`, the replay waits for new
         rows and outlasts any outage. `fields` limits events to these members and `unique_id`.
         """
-        if fields is not None:
-            names = fields.split(",") if isinstance(fields, str) else fields
-            fields = ",".join(dict.fromkeys(["unique_id", *names]))
-        return Reading(self._transport).replay(Cursor.parse(after), follow, query, fields)
+        names = None if fields is None else ",".join(dict.fromkeys(["unique_id", *fields]))
+        return Reading(self._transport).replay(Cursor.parse(after), follow, query, names)
 
     def subscribe(
         self,
         name: str,
         *,
-        start: int | str | datetime = 0,
         query: str | None = None,
         limit: int | None = None,
     ) -> Generator[list[Row], None, None]:
         """Yields pages of up to `limit` rows for ever, while the cluster remembers the position.
 
         A page is acknowledged when the loop asks for the next, so it comes again after `break`, an exception
-        or a crash. A missing subscription yields a `Restart`, and is then created at `start`, a sequence or
-        a time. While another reader has the subscription, this one waits.
+        or a crash. A missing subscription yields a `Restart`, and is then created at the log's beginning.
+        While another reader has the subscription, this one waits.
         """
-        return Reading(self._transport).subscribe(name, start, query, limit)
+        return Reading(self._transport).subscribe(name, query, limit, self._leases)
 
     def event(self, unique_id: str) -> Event | None:
         """The current revision of an event, or None if it is unknown or erased."""

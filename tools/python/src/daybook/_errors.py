@@ -22,6 +22,8 @@ class Error(Exception):
     """The faulty parameters, each with `attr`, `message` and `detail`."""
     log: str | None = None
     """The name of the cluster's log, which a restore changes."""
+    results: "Sequence[Receipt | Refused]" = ()
+    """After `post_many`: the result of each event, in order. Events beyond its end were not confirmed."""
     _retry_after: float = 0
 
     @classmethod
@@ -38,13 +40,6 @@ class Error(Exception):
 
 class Refused(Error):
     """The server refused a request or an event, and would refuse it again."""
-
-
-class PartlyRefused(Refused):
-    """`post_many` has sent all events, and some were refused. `status` is that of the first."""
-
-    results: Sequence[Receipt | Refused] = ()
-    """The result of each event, in order."""
 
 
 class Unavailable(Error):

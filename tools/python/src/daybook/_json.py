@@ -36,8 +36,14 @@ _encode = json.JSONEncoder(
 
 
 def encode(value: object) -> bytes:
+    try:
+        text = _encode(value)
+    except ValueError:
+        # JSON has no infinities and no NaN, so those become the strings "inf", "-inf" and "nan".
+        lenient = json.dumps(value, default=_convert)
+        text = _encode(json.loads(lenient, parse_constant=lambda name: str(float(name))))
     # An unpaired surrogate becomes its JSON escape, which the server refuses by name.
-    return _encode(value).encode("utf-8", "backslashreplace")
+    return text.encode("utf-8", "backslashreplace")
 
 
 def _decode_at(text: str, start: int) -> tuple[Any, int]:

@@ -1,26 +1,31 @@
 """Posting events, directly or through the spool.
 
 1. An event is encoded once, so every attempt has the same content, and a repeated one is a duplicate.
-2. With a spool, an event goes directly only if nothing waits. If no host takes it, it is spooled.
+2. With a spool, an event goes directly only if nothing waits. If the request fails, it is spooled.
 3. After a failure, posts go to the spool at once for a growing pause.
 4. A poster looks for the sender's lock after it has added a file, and the sender looks for files after it
    has released the lock. So one of them sends the file.
+5. A sender leaves the files of a token that is known to be another application's. It sends all others, so
+   that a token can be corrected or replaced.
 """
 
 import socket
 import time
 import uuid
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from datetime import datetime, timezone
-from typing import Any
+from typing import Any, TypeVar
 
 from urllib3 import BaseHTTPResponse as Response
 
 from . import _json
-from ._errors import Error, Refused, Unavailable
+from ._errors import Error, Refused, SpoolError, Unavailable
 from ._rows import Receipt
-from ._spool import Spool, size_of
-from ._transport import Transport
+from ._spool import Spool, size_of, writer_of
+from ._transport import SILENCE_SECONDS, Transport
+
+T = TypeVar("T")
 
 # A request is split at either limit. Proxies often take no more than 1 MiB, and no valid event is as large.
 REQUEST_BYTES = 1 << 20
@@ -82,24 +87,36 @@ class Poster:
     def __init__(self, transport: Transport, spool: Spool | None) -> None:
         self._transport, self._spool = transport, spool
         self._pause = self._paused_until = 0.0
+        self._has_posted = False
 
     def post(self, events: Iterable[Mapping[str, Any]]) -> list[Receipt | Refused]:
         results: list[Receipt | Refused] = []
-        for ids, lines in _requests(events):
-            if len(lines[0]) >= REQUEST_BYTES:
-                # A refusal of the whole request would block the spool for ever.
-                results.append(Refused(f"The event {ids[0]} is larger than 1 MiB"))
-                continue
-            sent = self._send_or_spool(self._spool, lines) if self._spool else self._send(lines)
-            results += map(_receipt, sent) if sent else (Receipt(id, spooled=True) for id in ids)
+        try:
+            for ids, lines in _requests(events):
+                if len(lines[0]) >= REQUEST_BYTES:
+                    # A refusal of the whole request would block the spool for ever.
+                    results.append(Refused(f"The event {ids[0]} is larger than 1 MiB"))
+                    continue
+                sent = self._send_or_spool(self._spool, lines) if self._spool else self._send(lines)
+                results += map(_receipt, sent) if sent else (Receipt(id, spooled=True) for id in ids)
+        except Error as error:
+            error.results = results
+            raise
         return results
 
     def flush(self) -> None:
         if self._spool and not self._drain(self._spool, hurried=False):
             raise Unavailable(f"Events still wait in {self._spool.folder}, which another client is sending")
 
+    def _request(self, path: str, read: Callable[[Response], T], body: bytes | None, hurried: bool) -> T:
+        """A `hurried` request tries each host once."""
+        seconds = 0 if hurried else self._transport.timeout
+        silence = min(SILENCE_SECONDS, max(seconds, HURRIED_SECONDS))
+        headers = _NDJSON if body else {}
+        return self._transport.request(path, read, body, headers, self._transport.attempts(seconds), silence)
+
     def _send(self, lines: list[bytes], hurried: bool = False) -> list[dict[str, Any]]:
-        """Returns the server's result for each line. A `hurried` request tries each host once."""
+        """Returns the server's result for each line."""
 
         def read(response: Response) -> list[dict[str, Any]]:
             results = [result for result, _ in _json.decode_lines(response.data)]
@@ -107,15 +124,40 @@ class Poster:
                 raise ValueError(f"the response lists {len(results)} of {len(lines)} events")
             return results
 
-        transport, body = self._transport, b"\n".join(lines)
-        if hurried:
-            results = transport.request(
-                "/v1/events", read, body, _NDJSON, transport.attempts(0), HURRIED_SECONDS
-            )
-        else:
-            results = transport.request("/v1/events", read, body, _NDJSON)
+        results = self._request("/v1/events", read, b"\n".join(lines), hurried)
         self._pause = self._paused_until = 0
+        if self._spool and not self._has_posted:
+            self._has_posted = True
+            # The events are recorded, so a failure to note that in the spool must not hide their receipts.
+            with suppress(Error):
+                self._spool.bind()
+                self._application(self._spool, hurried=True)
         return results
+
+    def _application(self, spool: Spool, hurried: bool) -> str:
+        """The token's application, which the cluster is asked for unless the spool has it."""
+        own = spool.applications().get(spool.token_id)
+        if own is None:
+            about = self._request(
+                "/v1/self", lambda response: _json.decode(response.data.decode()), None, hurried
+            )
+            own = about.get("application") or ""
+            spool.applications(own)
+        return own
+
+    def _sendable(self, spool: Spool, hurried: bool) -> list[str]:
+        """The waiting files, without those of other applications, which are reported once."""
+        names, applications = spool.waiting(), spool.applications()
+        for writer in (set(map(writer_of, names)) - {spool.token_id}) & applications.keys():
+            if applications[writer] != self._application(spool, hurried):
+                spool.foreign.add(writer)
+                self._transport.report(
+                    SpoolError(
+                        f'Events in {spool.folder} wait for a token of the application "{applications[writer]}". '
+                        "If they are this program's, delete spool.json there"
+                    )
+                )
+        return [name for name in names if writer_of(name) not in spool.foreign]
 
     def _send_or_spool(self, spool: Spool, lines: list[bytes]) -> list[dict[str, Any]] | None:
         """Returns None if the events were spooled."""
@@ -123,8 +165,8 @@ class Poster:
             began = time.monotonic()
             try:
                 return self._send(lines, hurried=True)
-            except Unavailable as error:
-                self._back_off(error, began)
+            except Error as error:
+                self._back_off(spool, error, began)
         spool.add(lines)
         self._try_to_drain(spool)
         return None
@@ -137,13 +179,14 @@ class Poster:
         try:
             return self._drain(spool, hurried=True)
         except Error as error:
-            self._back_off(error, began)
+            self._back_off(spool, error, began)
             return False
 
-    def _back_off(self, error: Error, began: float) -> None:
+    def _back_off(self, spool: Spool, error: Error, began: float) -> None:
         now = time.monotonic()
         self._pause = min(max(0.5, 2 * self._pause, now - began), LONGEST_PAUSE_SECONDS)
         self._paused_until = now + self._pause
+        error.args = (f"Events wait in {spool.folder}: {error}",)
         self._transport.report(error)
 
     def _drain(self, spool: Spool, hurried: bool) -> bool:
@@ -156,7 +199,7 @@ class Poster:
                     return spool.is_empty()
                 files: dict[str, list[bytes]] = {}
                 size = count = 0
-                for name in spool.waiting():
+                for name in self._sendable(spool, hurried):
                     lines = spool.read(name)
                     if files and (
                         size + size_of(name) > REQUEST_BYTES or count + len(lines) > REQUEST_EVENTS

@@ -1,10 +1,10 @@
 """Replays, subscriptions and searches."""
 
 import math
+import os
 import time
 import uuid
 from collections.abc import Callable, Generator, Iterable
-from datetime import datetime
 from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 
@@ -17,6 +17,9 @@ from ._transport import BROKEN, Transport, read_lines
 
 # A quiet stream has an empty line this often. Pages and searches are given as long.
 WAIT_SECONDS = 15
+
+# The lease of each subscription whose loop has ended. A forked process must not use its parent's.
+Leases = dict[tuple[int, str], str]
 
 _JSON = {"Content-Type": "application/json"}
 
@@ -64,6 +67,7 @@ class Reading:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
         self._reported: set[str] = set()
+        self._had_lease = False
 
     def replay(
         self, cursor: Cursor, follow: bool, query: str | None, fields: str | None
@@ -114,11 +118,24 @@ class Reading:
             cursor = cursor._replace(next=position)
 
     def subscribe(
-        self, name: str, start: int | str | datetime, query: str | None, limit: int | None
+        self, name: str, query: str | None, limit: int | None, leases: Leases
     ) -> Generator[list[Row], None, None]:
-        base, lease = f"/v1/subscriptions/{quote(name, safe='')}", uuid.uuid4().hex
+        key = (os.getpid(), name)
+        ended = leases.pop(key, None)
+        lease, self._had_lease = ended or uuid.uuid4().hex, ended is not None
+        try:
+            yield from self._pages(name, query, limit, lease)
+        finally:
+            # A loop that only waited must not replace the lease that holds the subscription.
+            if self._had_lease:
+                leases[key] = lease
+
+    def _pages(
+        self, name: str, query: str | None, limit: int | None, lease: str
+    ) -> Generator[list[Row], None, None]:
+        base = f"/v1/subscriptions/{quote(name, safe='')}"
         path = _url(f"{base}/events", {"lease": lease, "limit": limit})
-        settings = {"name": name, "from": start, "q": query, "removals": True}
+        settings = {"name": name, "from": 0, "q": query, "removals": True}
         is_first, is_waiting = True, False
         while True:
             try:
@@ -131,18 +148,22 @@ class Reading:
                 )
             except Refused as error:
                 if error.status == "no-such-subscription" and error.log:
+                    self._check(settings)
                     # If it were created first, a crash here would leave the caller's copy stale.
                     yield [Restart("missing", str(Cursor(error.log)))]
-                    self._persist("/v1/subscriptions", settings if is_first else settings | {"from": 0})
+                    self._persist("/v1/subscriptions", settings)
                     is_first = False
                 elif error.status == "subscription-in-use":
                     if not is_waiting:
+                        wait = "If that reader has ended, this takes about a minute at most"
+                        error.args = (f"Subscription {name} waits for another reader's lease. {wait}",)
                         self._transport.report(error)
                     is_waiting = True
                     time.sleep(min(error._retry_after, 5) or 1)
                 else:
                     raise
                 continue
+            self._had_lease = True
             if is_first and query is not None:
                 # The server refuses this if the subscription selects other events.
                 self._persist("/v1/subscriptions", settings, log)
@@ -151,23 +172,43 @@ class Reading:
             if rows:
                 yield rows
             if "sequence" in page:
-                self._acknowledge(base, page, log)
+                position = self._acknowledge(base, page, log)
+                if position and any(isinstance(row, Restart) for row in rows):
+                    raise Refused(
+                        f"An older leader let subscription {name} pass a restart, so the copy is incomplete. "
+                        f"Finish the upgrade, and run `daybook subscription reset {name} --from 0`"
+                    )
 
-    def _acknowledge(self, base: str, page: dict[str, Any], log: str) -> None:
+    def _check(self, settings: dict[str, Any]) -> None:
+        """Raises if a creation would be refused. An invalid `from` makes the server only list the faults."""
+        try:
+            self._persist("/v1/subscriptions", settings | {"from": -1})
+        except Refused as error:
+            if error.code is None or not error.errors:
+                raise
+            if faults := [fault for fault in error.errors if fault.get("attr") != "from"]:
+                body = {"title": error.status, "detail": "The subscription is invalid.", "errors": faults}
+                raise Refused._from_response(error.code, body) from None
+
+    def _acknowledge(self, base: str, page: dict[str, Any], log: str) -> int | None:
+        """Returns the subscription's new position, or None if the acknowledgement did not count."""
         body = {name: page.get(name) for name in ("sequence", "lease", "generation")}
         try:
-            self._persist(f"{base}/acknowledge", body, log)
+            return int(self._persist(f"{base}/acknowledge", body, log)["next_sequence"])
         except Refused as error:
             if error.status == "subscription-in-use":
                 self._transport.report(error)
             elif error.status not in ("subscription-reset", "other-log", "no-such-subscription"):
                 raise
+            return None
 
-    def _persist(self, path: str, body: object, log: str | None = None) -> None:
+    def _persist(self, path: str, body: object, log: str | None = None) -> Any:
         """Repeats a subscription's command for as long as the cluster is unavailable."""
         headers = _JSON | {"Daybook-Log": log} if log else _JSON
         attempts = self._transport.attempts(math.inf)
-        self._transport.request(path, lambda response: response.data, _json.encode(body), headers, attempts)
+        return self._transport.request(
+            path, lambda response: _json.decode(response.data.decode()), _json.encode(body), headers, attempts
+        )
 
     def revisions(self, unique_id: str, history: bool) -> list[Event]:
         """The current revision of an event, or with `history` all. It has none if it is unknown."""

@@ -1,13 +1,12 @@
 """Recording a job as an event with a start and a stop."""
 
-import time
 from collections.abc import Callable, Mapping
-from datetime import timedelta
+from datetime import datetime, timezone
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
 from . import _json
-from ._errors import Error, ErrorHandler, Refused
+from ._errors import Error, ErrorHandler, Refused, Unavailable
 from ._posting import complete
 
 if TYPE_CHECKING:
@@ -15,6 +14,8 @@ if TYPE_CHECKING:
 
 # An exception's text is cut here, so that it leaves room for the job's notes.
 MESSAGE_CHARACTERS = 2000
+# The server's limit is checked here, because a spooled stop would be refused too late.
+NOTES_BYTES = 65_536
 
 
 class Run:
@@ -40,7 +41,6 @@ class Run:
 
     def __enter__(self) -> "Self":
         self._start = {**complete(self._event), "unique_id": self.unique_id}
-        self._began = time.monotonic()
         try:
             self._post(self._start)
         except (Error, TypeError, ValueError) as error:
@@ -54,14 +54,16 @@ class Run:
         outcome = {"outcome": next((word for word in reversed(stated) if word in ("ok", "failed")), "ok")}
         if error is not None and not (isinstance(error, SystemExit) and error.code in (0, None)):
             outcome = {"outcome": "failed", "error": type(error).__name__}
-        # The duration is measured, so that a clock that is set meanwhile cannot put the stop first.
-        stop_time = self._start["start_time"] + timedelta(seconds=time.monotonic() - self._began)
+        stop_time = max(datetime.now(timezone.utc), self._start["start_time"])
         stop = self._start | {"stop_time": stop_time}
         try:
             if "error" in outcome:
                 outcome["message"] = str(error)[:MESSAGE_CHARACTERS].encode(errors="replace").decode()
             try:
-                self._post(stop | {"notes": [*self._notes, outcome]})
+                notes = [*self._notes, outcome]
+                if len(_json.encode(notes)) > NOTES_BYTES:
+                    raise Refused("The notes are larger than 64 KiB")
+                self._post(stop | {"notes": notes})
             except Refused as refusal:
                 if not self._notes:
                     raise
@@ -75,5 +77,6 @@ class Run:
         if raises:
             raise cause
         error = cause if isinstance(cause, Error) else Error()
-        error.args = (f"{part} of the run {self.unique_id} may not be recorded: {cause}",)
+        fate = "may be lost" if isinstance(cause, Unavailable) else "is lost"
+        error.args = (f"{part} of the run {self.unique_id} {fate}: {cause}",)
         self._report(error)

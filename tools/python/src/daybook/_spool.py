@@ -1,7 +1,8 @@
 """The folder in which events wait for the cluster. The Swift library shares its format.
 
-1. `spool.json` has the version, and the addresses that the waiting events are for.
-2. A waiting file, `STAMP-BYTES.ndjson`, is one request. Names sort in the order of posting.
+1. `spool.json` has the version, the addresses that the waiting events are for, and whether Daybook has
+   answered there. It also has the application of each token that has posted, by the token's public id.
+2. A waiting file, `STAMP-BYTES-ID.ndjson`, is one request of that token. Names sort in the order of posting.
 3. A writer holds `write.lock` while it chooses a name, and writes, syncs and renames the file.
 4. The sender holds `send.lock`, and deletes a file once the cluster has decided all its events.
 5. Refused events are kept in `refused/`, with the server's response.
@@ -26,19 +27,28 @@ VERSION = 1
 # A post fails if the spool has this many files.
 MOST_FILES = 100_000
 
-_WAITING = re.compile(r"[0-9]{20}-[0-9]+\.ndjson")
+_WAITING = re.compile(r"[0-9]{20}-[0-9]+(?:-[0-9a-f]{16})?\.ndjson")
+_TOKEN_ID = re.compile(r"dbk_[a-z]+_([0-9a-f]{16})_")
 _OWN_NAMES = {"write.lock", "send.lock", "writing.tmp", "refused", "lost+found"}
 
 
 def size_of(name: str) -> int:
-    return int(name[21:-7])
+    return int(name[21:-7].partition("-")[0])
+
+
+def writer_of(name: str) -> str:
+    """The id of the token whose client wrote the file. It is empty if the token was malformed."""
+    return name[21:-7].partition("-")[2]
 
 
 class Spool:
-    def __init__(self, folder: FilePath, urls: list[str], most_bytes: int) -> None:
+    def __init__(self, folder: FilePath, urls: list[str], most_bytes: int, token: str = "") -> None:
         if sys.platform == "win32":
             raise SpoolError("A spool needs flock, which Windows lacks")
         self.folder, self._urls, self._most_bytes = Path(folder).expanduser().absolute(), urls, most_bytes
+        self.token_id = found[1] if (found := _TOKEN_ID.match(token)) else ""
+        # The files of these tokens are another application's, and count only towards the limits.
+        self.foreign: set[str] = set()
         with self._as_spool_error():
             self.folder.mkdir(0o700, parents=True, exist_ok=True)
             names = {name for name in os.listdir(self.folder) if not _WAITING.fullmatch(name)}
@@ -48,27 +58,40 @@ class Spool:
                 raise SpoolError(f"{self.folder} belongs to another user: give each user a spool")
             self.folder.chmod(0o700)
             _sync(self.folder.parent)
-        self.waiting()
+        self.applications()
 
     def is_empty(self) -> bool:
         with self._as_spool_error(), os.scandir(self.folder) as entries:
-            return not any(_WAITING.fullmatch(entry.name) for entry in entries)
+            names = filter(_WAITING.fullmatch, (entry.name for entry in entries))
+            return all(writer_of(name) in self.foreign for name in names)
 
     def waiting(self) -> list[str]:
         """The names of the waiting files, oldest first."""
         with self.lock("write.lock"):
-            return self._claim()
+            names, _ = self._claim()
+        return sorted(name for name in names if writer_of(name) not in self.foreign)
+
+    def applications(self, own: str | None = None) -> dict[str, str]:
+        """The known application of each token id. `own` is first stored as that of this client's token."""
+        with self.lock("write.lock"):
+            return self._claim(own)[1]
+
+    def bind(self) -> None:
+        """Notes that Daybook has answered. Until then, other addresses may replace this client's."""
+        with self.lock("write.lock"):
+            self._claim(answered=True)
 
     def add(self, lines: list[bytes]) -> None:
         """Returns when the events are on disk."""
         data = b"\n".join(lines) + b"\n"
         with self.lock("write.lock"):
-            names = self._claim()
+            names, _ = self._claim()
             held = sum(map(size_of, names))
             if len(names) >= MOST_FILES or held + len(data) > self._most_bytes:
                 raise SpoolError(f"The spool {self.folder} is full: {held} bytes wait in {len(names)} files")
-            stamp = max(time.time_ns(), int(names[-1][:20]) + 1 if names else 0)
-            _write(self.folder / f"{stamp:020}-{len(data)}.ndjson", data)
+            stamp = max(time.time_ns(), int(max(names)[:20]) + 1 if names else 0)
+            stem = f"{stamp:020}-{len(data)}-{self.token_id}".rstrip("-")
+            _write(self.folder / f"{stem}.ndjson", data)
 
     def read(self, name: str) -> list[bytes]:
         return [line for line in (self.folder / name).read_bytes().split(b"\n") if line.strip()]
@@ -96,27 +119,33 @@ class Spool:
                 # Closing would not release the lock while a forked process has the file open.
                 fcntl.flock(file, fcntl.LOCK_UN)
 
-    def _claim(self) -> list[str]:
-        """Makes the spool this cluster's, and lists its files. The caller holds `write.lock`."""
-        names = sorted(filter(_WAITING.fullmatch, os.listdir(self.folder)))
+    def _claim(self, own: str | None = None, answered: bool = False) -> tuple[list[str], dict[str, str]]:
+        """Makes the spool this cluster's, and lists its files and applications. The caller holds `write.lock`."""
+        names = list(filter(_WAITING.fullmatch, os.listdir(self.folder)))
         path = self.folder / "spool.json"
+        applications = {} if own is None else {self.token_id: own}
+        stored = None
         if path.exists():
             try:
                 stored = json.loads(path.read_bytes())
                 if stored["version"] != VERSION:
                     raise SpoolError(f"{path} has version {stored['version']}: use the library that wrote it")
-                urls = set(stored["urls"])
+                is_other = set(stored["urls"]).isdisjoint(self._urls)
+                applications = stored.get("applications", {}) | applications
             except (ValueError, LookupError, TypeError) as error:
                 raise SpoolError(f"{path} is damaged: delete it if the spool is for this cluster") from error
-            if urls == set(self._urls):
-                return names
-            if names and urls.isdisjoint(self._urls):
+            if stored.get("answered") and not is_other:
+                answered = True
+            elif stored.get("answered") and names:
                 raise SpoolError(
-                    f"Events in {self.folder} wait for {', '.join(stored['urls'])}. Use another folder, or "
-                    "delete its spool.json if that cluster has moved"
+                    f"Events in {self.folder} wait for {', '.join(stored['urls'])}. To send them, use that "
+                    "address, or delete spool.json there if the cluster has moved. Another cluster needs "
+                    "another folder"
                 )
-        _write(path, json.dumps({"version": VERSION, "urls": self._urls}).encode())
-        return names
+        label = {"version": VERSION, "urls": self._urls, "answered": answered, "applications": applications}
+        if label != stored:
+            _write(path, json.dumps(label).encode())
+        return names, applications
 
     @contextmanager
     def _as_spool_error(self) -> Iterator[None]:

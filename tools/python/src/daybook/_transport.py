@@ -116,7 +116,6 @@ class Transport:
 
         `wait` is the time for which the server may hold back its response on purpose.
         """
-        silence = min(silence, self.timeout)
         headers = {**self._headers, **headers}
         pieces = None
         if body is not None:
@@ -181,14 +180,16 @@ def _failure(response: Response) -> Error:
     except (ValueError, AttributeError):
         body = {"message": response.reason}  # The page of a proxy says no more than its status.
     status = body.get("title", body.get("status"))
-    is_final = (
-        status == "route-non-existent"
-        or body.get("reason") == "upgrade-unfinished"
-        or (status == "application-crash" and "errors" in body)
+    is_final = body.get("reason") == "upgrade-unfinished" or (
+        status == "application-crash" and "errors" in body
     )
     is_passing = code in (408, 429) or code >= 500 or status in ("service-not-found", "route-not-found")
-    error = (Unavailable if is_passing and not is_final else Refused)._from_response(code, body)
-    error.log = response.headers.get("Daybook-Log")
+    # A response without the log's name is a proxy's own, and another host may serve the request.
+    log = response.headers.get("Daybook-Log")
+    error = (Unavailable if log is None or (is_passing and not is_final) else Refused)._from_response(
+        code, body
+    )
+    error.log = log
     if (seconds := response.headers.get("Retry-After", "")).isdecimal():
         error._retry_after = min(int(seconds), 60)
     return error
