@@ -313,6 +313,27 @@ def rehearsal_and_break_in(site):
         site.host.run("grep -q ^AWS_ /var/lib/daybook/saved-settings/backup.conf")
 
 
+def followed_bucket(site):
+    with s3_server(site.desk, host=CLIENT) as store:
+        bucket = store.bucket()
+        site.install()
+        client = site.go_live()
+        assert "inactive" in site.host.run("systemctl is-active daybook-follow || true")
+        settings = bucket.variables() | {"BACKUP_DIRECTORY": bucket.url, "DAYBOOK_BACKUP_SECRET": "a long secret"}
+        lines = " ".join(f"'{name}={value}'" for name, value in settings.items())
+        site.host.run(f"printf '%s\\n' {lines} >> /etc/daybook/backup.conf; systemctl start daybook-backup")
+        client.post()
+        until_copied(site, client)
+        # The follower stops before the server, and copies the last post.
+        client.post()
+        site.host.run("systemctl stop daybook-serve")
+        assert any(list(client.sequences)[-1].encode() in piece for piece in bucket.objects("pieces/").values())
+        site.miss_a_night()
+        site.host.until_done("journalctl -b -u daybook-backup | grep -q 'daybook-follow makes'")
+        client.post()
+        until_copied(site, client)
+
+
 WAITING = {f"{fault.__name__}_disk": partial(failing_disk, fault=fault) for fault in (hanging, full, unmounted)}
 WORKING = {
     "new_installation": new_installation,
@@ -323,6 +344,7 @@ WORKING = {
     "lost_host_from_s3_after_a_start": partial(restore_from_a_bucket, starts_first=True),
 }
 LONG = {
+    "followed_bucket": followed_bucket,
     "upgrade_with_a_timer": upgrade_with_a_timer,
     "upgrade_without_a_timer": upgrade_without_a_timer,
     "lost_host_from_a_disk_after_a_start": partial(lost_host, directory=ON_DISK, starts_first=True),
