@@ -15,11 +15,12 @@ kubectl "$@" get poddisruptionbudget/daybook >/dev/null
 generation=$(field .metadata.generation "$@")
 kubectl "$@" wait --for "jsonpath={.status.observedGeneration}=$generation" statefulset/daybook >/dev/null
 namespace=$(field .metadata.namespace "$@")
-revision=$(field .status.updateRevision "$@")
 replicas=$(field .spec.replicas "$@")
 
 shown=
 while true; do
+    # The template may be corrected while this waits.
+    revision=$(field .status.updateRevision "$@")
     outdated=$(kubectl "$@" get pods --selector "app=daybook,controller-revision-hash!=$revision" \
         --output 'jsonpath={.items[*].metadata.name}')
     [ -n "$outdated" ] || break
