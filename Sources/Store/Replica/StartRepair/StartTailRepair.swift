@@ -144,7 +144,8 @@ package struct StartTailRepair<D: Disk>: StartRepair {
         case .entry(let index, let checksum):
             header.index == index && header.checksum == checksum
         case .entryAt(let index): header.index == index
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree:
+        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree,
+            .entries:
             false
         }
     }
@@ -302,7 +303,8 @@ extension FetchItem {
     var index: LogIndex {
         switch self {
         case .entry(let index, _), .entryAt(let index): index
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree:
+        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree,
+            .entries:
             .zero
         }
     }
