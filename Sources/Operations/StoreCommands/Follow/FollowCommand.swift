@@ -139,14 +139,18 @@ package struct FollowCommand {
         let role: CopyState.Role
         do {
             role = try report(present, releases: releases) && !releases ? .writer : .standby
-        } catch  where error.slug == "older-release" {
-            role = .backupsOnly
-        } catch  where error.code == .notReady {
+        } catch {
+            if error.slug == "older-release" { return take(.backupsOnly, after: present) }
+            guard error.code == .notReady else { throw error }
             // The server on this host may be back with another address or certificate.
             guard let new = try? HTTPClient(arguments) else { return }
             (new.log, client) = (client.log, new)
             return state.withLock { [template = new.template] in $0.template = template }
         }
+        take(role, after: present)
+    }
+
+    private func take(_ role: CopyState.Role, after present: CopyState) {
         state.withLock { [template = client.template] in
             ($0.role, $0.template) = (role, template)
             if role != .writer { $0.copiedUntil = nil }
