@@ -12,13 +12,13 @@ from support.program import Daybook, daybook
 
 
 def names(server):
-    return [(row["unique_id"], row["script_name"]) for row in server.replay("revisions=all")]
+    return [(row["unique_id"], row["script_name"]) for row in server.replay() if "unique_id" in row]
 
 
-@pytest.fixture(scope="class", params=["directory", "bucket"])
+@pytest.fixture(scope="class")
 def place(request, tmp_path_factory):
     root = tmp_path_factory.mktemp("backups")
-    if request.param == "directory":
+    if not request.cls.uses_bucket:
         yield SimpleNamespace(path=str(root / "dated"), variables={})
         return
     with s3_server(root) as store:
@@ -27,8 +27,8 @@ def place(request, tmp_path_factory):
 
 
 def back_up(server, place):
-    done = server.run("backup", place.path, "--json", environment=place.variables)
-    return f"{place.path}/{done.json['generation']}"
+    name = server.run("backup", place.path, "--json", environment=place.variables).json["backup"]
+    return f"{place.path}/{name}"
 
 
 def post(server, name, script="first"):
@@ -65,7 +65,9 @@ def restored(place, data, moment, *flags, source=None, zone="UTC", **options):
     return daybook(*words, environment=place.variables | {"TZ": zone}, **options)
 
 
-class TestRestoreToATime:
+class TestDirectory:
+    uses_bucket = False
+
     @pytest.mark.parametrize(("event", "backup"), [("erased", 0), ("b2", 1), ("c again", 1)])
     def test_the_oldest_backup_with_all_earlier_events_is_cut(self, story, place, tmp_path, event, backup):
         row = story.rows[event]
@@ -113,3 +115,7 @@ class TestRestoreToATime:
             ("c", "second"),
         ]
         assert server.post("late").status == 401
+
+
+class TestBucket(TestDirectory):
+    uses_bucket = True
