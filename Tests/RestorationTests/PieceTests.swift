@@ -133,13 +133,14 @@ struct PieceTests {
         let zeros = String(repeating: "0", count: 64)
         let line =
             #""cluster_id":"\#(parentCluster)","first_index":4,"last_index":4,"next_sequence":3,"#
-            + #""previous":"\#(zeros)","checkpoint":"note\n"}"# + "\n"
+            + #""previous":"\#(zeros)","checkpoint":"note\n","key":"k"}"# + "\n"
         let bytes = Array((#"{"format":1,"# + line).utf8) + body
         let name = "00000000000000000004-\(zeros)-\(Hex.encode(SHA256().hash(bytes))).piece"
-        let piece = try TailPiece(of: body, in: parentCluster, after: .zero, checkpoint: "note\n")
+        let signed = TailPiece.SignedCheckpoint(note: "note\n", key: "k")
+        let piece = try TailPiece(of: body, in: parentCluster, after: .zero, checkpoint: signed)
         #expect(piece.bytes == bytes)
         #expect(PieceName(name) == piece.name)
-        #expect(try TailPiece(bytes, named: piece.name).checkpoint == "note\n")
+        #expect(try TailPiece(bytes, named: piece.name).checkpoint == signed)
         let later = Array((#"{"format":2,"# + line).utf8) + body
         let laterName = PieceName(
             lastIndex: 4, previous: .zero, digest: Digest(SHA256().hash(later)))

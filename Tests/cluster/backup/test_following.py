@@ -46,8 +46,8 @@ class Site:
         """Returns the last sequence."""
         token = (self.data / "admin-token").read_text().strip()
         for _ in range(count):
-            self.posted.append(f"run-{len(self.posted)}")
-            response = post(self.box.port, CREATE, event(self.posted[-1], token=token, notes="n" * 2000))
+            self.posted.append(f"run-{os.urandom(6).hex()}")
+            response = post(self.box.port, CREATE, event(self.posted[-1], token=token, notes=["n" * 2000]))
             assert response.status == 200
         return response.json["data"]["sequence"]
 
@@ -113,7 +113,7 @@ class Site:
             with other.serving(other.fresh("data", self.box.root / "restored")):
                 lines = other.run("replay", "--from", "0").expect(0).stdout.splitlines()
             other.run("verify", other.root / "data").expect(0)
-        return [json.loads(line)["unique_id"] for line in lines]
+        return [row["unique_id"] for row in map(json.loads, lines) if "unique_id" in row]
 
 
 @pytest.fixture(scope="module")
@@ -122,9 +122,9 @@ def store(tmp_path_factory):
         yield running
 
 
-@pytest.fixture(scope="class", params=["directory", "bucket"])
+@pytest.fixture(scope="class")
 def site(request):
-    bucket = request.getfixturevalue("store").bucket() if request.param == "bucket" else None
+    bucket = request.getfixturevalue("store").bucket() if request.cls.uses_bucket else None
     with Sandbox() as own, own.serving(own.root / "data"):
         yield Site(own, bucket)
 
@@ -141,7 +141,9 @@ def proxied(store):
         yield Site(box, store.bucket(), proxy.url), proxy
 
 
-class TestPieces:
+class TestDirectory:
+    uses_bucket = False
+
     def test_events_after_the_first_backup_come_back_from_few_pieces(self, site):
         start = time.monotonic()
         with site.follower() as follower:
@@ -157,6 +159,10 @@ class TestPieces:
         end = site.head(site.pieces()[-1])["next_sequence"]
         site.restore().expect(0, f"the copy ends with event {end - 1}, ").expect(0, "covers all events")
         site.box.run("verify", site.destination).expect(0, f"pieces follow it, through event {end - 1}")
+        key = site.head(site.pieces()[-1])["key"].strip()
+        site.box.run("verify", site.destination, "--key", key, "--strict").expect(
+            0, f"The first {end} events"
+        )
 
     def test_a_missing_or_changed_piece_is_an_error_until_the_loss_is_accepted(self, site):
         *_, before, piece, _ = site.pieces()
@@ -218,29 +224,35 @@ class TestPieces:
         assert site.restored_ids() == site.posted
 
 
+class TestBucket(TestDirectory):
+    uses_bucket = True
+
+
 def edited(body, checksum):
     """The entries with another script name and right checksums, and the last checksum."""
     body, offset = bytearray(body.replace(b"Nightly", b"Nightlx")), 0
     while offset < len(body):
         end = offset + struct.unpack_from("<I", body, offset + 4)[0]
         if checksum is not None:
-            struct.pack_into("<I", body, offset + 36, checksum)
-        checksum = crc32c(bytes(body[offset : offset + 52] + body[offset + 56 : end]))
-        struct.pack_into("<I", body, offset + 52, checksum)
+            body[offset + 36 : offset + 40] = checksum
+        body[offset + 52 : offset + 56] = checksum = crc32c(
+            body[offset : offset + 52] + body[offset + 56 : end]
+        )
         offset = end
     return bytes(body), checksum
 
 
-def test_restore_counts_the_events_that_no_checkpoint_covers(local):
-    with local.follower():
-        local.until_signed()
-        signed = local.head(local.pieces()[-1])["next_sequence"]
-        local.until_copied(local.post(3))
-    for piece in local.pieces():
-        if int(local.head(piece).get("checkpoint", "\n0").split("\n")[1]) > signed:
-            local.write(piece, None)
-    made = local.restore("--json").expect(0).json
-    assert made["unsigned_events"] == made["parent_size"] - signed
+def test_restore_counts_the_events_that_no_checkpoint_covers():
+    with Sandbox() as box:
+        site = Site(box)
+        with box.start("serve", "--data", site.data, *SERVE_FLAGS, "--checkpoint-every-s", "3600"):
+            with site.follower():
+                site.until_copied()
+                site.until_copied(site.post(3))
+        signed = int(site.head(site.pieces()[-1]).get("checkpoint", "\n0").split("\n")[1])
+        made = site.restore("--json").expect(0).json
+        assert made["unsigned_events"] == made["parent_size"] - signed >= 3
+        site.restore().expect(0, f"no signed checkpoint covers the last {made['unsigned_events']} events")
 
 
 def test_two_writers_at_once_do_no_harm(local):

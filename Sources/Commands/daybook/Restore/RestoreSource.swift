@@ -61,13 +61,14 @@ final class RestoreSource {
         defer { if !isOpen { backup.close() } }
         let node: String? = Self.lostNode(backup.directory)
         let lock: FileLock? = if node == nil { nil } else { try Self.lock(backup.directory) }
-        let end = node == nil ? try CopyEnd(of: backup) : nil
+        var end = node == nil ? try CopyEnd(of: backup) : nil
         if let until, let next = end?.nextSequence, until > next.value {
             throw Self.failure(.beyondEnd(next), path, "", output: "")
         }
-        copyEnd = end?.isWorthTelling == true ? end : nil
         byteCount = try Self.totalBytes(backup.directory)
-        try backup.validate(until: until)
+        let signedSize = try backup.validate(until: until)
+        end?.signedSize = signedSize
+        copyEnd = end?.isWorthTelling == true ? end : nil
         do throws(RestorationFailure) {
             let disk = backup.directory.disk
             if let until { try RestorePoint.validate(Sequence(until), on: disk) }

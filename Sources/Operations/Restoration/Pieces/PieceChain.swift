@@ -45,7 +45,7 @@ package struct PieceChain {
     package private(set) var count: Int = 0
     package private(set) var defect: Defect?
     /// The newest signed checkpoint, and the piece that has it. Its signature is not checked here.
-    package private(set) var checkpoint: (file: String, note: String)?
+    package private(set) var checkpoint: (file: String, signed: TailPiece.SignedCheckpoint)?
     /// The sequence after the backup's own events.
     package let firstSequence: Sequence
     /// The last entry of the backup and its intact pieces.
@@ -94,6 +94,6 @@ package struct PieceChain {
             start = end
         }
         count += 1
-        if let note = piece.checkpoint { checkpoint = ("\(piece.name)", note) }
+        if let signed = piece.checkpoint { checkpoint = ("\(piece.name)", signed) }
     }
 }

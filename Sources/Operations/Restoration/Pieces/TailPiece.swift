@@ -22,6 +22,14 @@ package struct TailPiece: Sendable {
         }
     }
 
+    /// A signed note, and the log's key at that time. The backup of an empty log has neither.
+    package struct SignedCheckpoint: Equatable, Sendable {
+        package let note: String
+        package let key: String
+
+        package init(note: String, key: String) { (self.note, self.key) = (note, key) }
+    }
+
     private static let format: UInt64 = 1
     /// Bytes of the longest piece that is read. The writer ends a piece far below it.
     package static let byteLimit: Int = 64 << 20
@@ -32,7 +40,7 @@ package struct TailPiece: Sendable {
     /// At least one, without a gap. Their bytes end the piece.
     package let entries: [EntryHeader]
     /// The log's newest signed checkpoint, if the piece reaches that far.
-    package let checkpoint: String?
+    package let checkpoint: SignedCheckpoint?
 
     package var last: EntryHeader { entries[entries.count - 1] }
     /// The offset of the first entry in `bytes`.
@@ -40,7 +48,8 @@ package struct TailPiece: Sendable {
 
     /// Makes the piece after `previous`. `body` has at least one entry.
     package init(
-        of body: [UInt8], in clusterID: Identifier, after previous: Digest, checkpoint: String?
+        of body: [UInt8], in clusterID: Identifier, after previous: Digest,
+        checkpoint: SignedCheckpoint?
     )
         throws(Defect)
     {
@@ -49,7 +58,7 @@ package struct TailPiece: Sendable {
         let line: JSONObject = [
             "format": Self.format, "cluster_id": "\(clusterID)", "first_index": first.index.value,
             "last_index": last.index.value, "next_sequence": last.nextSequence.value,
-            "previous": "\(previous)", "checkpoint": checkpoint,
+            "previous": "\(previous)", "checkpoint": checkpoint?.note, "key": checkpoint?.key,
         ]
         let bytes = line.jsonLine + body
         name = PieceName(
@@ -75,7 +84,9 @@ package struct TailPiece: Sendable {
             line.text("previous", root) == "\(name.previous)", name.lastIndex == last.index.value
         else { throw .malformed }
         (self.name, self.bytes, self.clusterID, self.entries) = (name, bytes, clusterID, entries)
-        checkpoint = line.optionalText("checkpoint", root)
+        checkpoint = line.optionalText("checkpoint", root).map {
+            SignedCheckpoint(note: $0, key: line.text("key", root))
+        }
     }
 
     /// The entries from `start` to the end of `bytes`. Each has its checksum, and follows the one before.

@@ -19,9 +19,10 @@ struct SignedNote {
         return SignedNote(note: note, key: try disk.smallFile(TreeCheck.keyName) ?? [])
     }
 
-    /// The newest checkpoint in a backup's pieces, with the key of the backup's own.
-    func succeeded(in pieces: PieceChain?) -> SignedNote? {
-        pieces?.checkpoint.map { SignedNote(note: Array($0.note.utf8), key: key) }
+    /// nil if none of the pieces has one.
+    static func newest(in pieces: PieceChain?) -> SignedNote? {
+        guard let signed = pieces?.checkpoint?.signed else { return nil }
+        return SignedNote(note: Array(signed.note.utf8), key: Array(signed.key.utf8))
     }
 
     /// The key in a backup's `log.vkey`; nil if the file is damaged.
@@ -58,7 +59,7 @@ struct EventValidation {
 
     /// The result of one pass over the events.
     let audit: StoreAudit
-    /// The root of the newest checkpoint of a backup and its pieces, if that fits the backup's own key.
+    /// The root of the newest checkpoint of a backup and its pieces, if that fits the key beside it.
     let ownRoot: TreeRoot?
     /// nil for a node.
     let pieces: PieceChain?
@@ -66,12 +67,11 @@ struct EventValidation {
     /// Reads all segments. Tree and checkpoint are read before the manifest, so that a running node
     /// or backup cannot get them ahead of it. `trusted` is the root of the caller's own checkpoint.
     init(_ disk: DirectoryDisk, isNode: Bool, trusted: TreeRoot? = nil) throws(DiskError) {
-        let note = isNode ? nil : try SignedNote.load(from: disk)
-        let signed = note?.checkpoint?.root
+        let signed = isNode ? nil : try SignedNote.load(from: disk)?.checkpoint?.root
         let tree = try EventHashes.storedRoot(on: disk)
         let own = [signed, tree].compactMap { $0 }
         let pieces = isNode ? nil : try PieceChain(on: disk)
-        let newer = signed == nil ? nil : note?.succeeded(in: pieces)
+        let newer = SignedNote.newest(in: pieces)
         let newerRoot = newer?.checkpoint?.root
         (self.pieces, ownRoot) = (pieces, newerRoot ?? signed)
         audit = try StoreAudit.run(
@@ -82,7 +82,7 @@ struct EventValidation {
         } else if newer != nil, let pieces, newerRoot.map(audit.contradicted.contains) ?? true {
             let reason =
                 newerRoot.map { "the first \($0.size) events do not lead to its checkpoint" }
-                ?? "its checkpoint is not signed with \(TreeCheck.keyName)"
+                ?? "its checkpoint is not signed with its key"
             reports = [
                 FileReport(pieces.checkpoint?.file ?? "", 0, "piece", [Damage(0..<0, reason)])
             ]

@@ -87,17 +87,27 @@ package struct OpenedBackup {
     /// nil if the backup has none, or its signature is wrong.
     var checkpoint: Checkpoint? { (try? SignedNote.load(from: directory.disk))?.checkpoint }
 
-    /// Refuses a backup whose events before `until` contradict its checkpoint or its tree.
+    /// Refuses a backup whose events before `until` contradict its checkpoint or its tree. Returns the
+    /// number of events that were found to lead to a signed checkpoint.
     ///
     /// A segment that does not match its digest is left to the restoration, which names the offset.
-    package func validate(until: UInt64?) throws(CommandFailure) {
-        guard directory.isBackup else { return }
+    package func validate(until: UInt64?) throws(CommandFailure) -> UInt64 {
+        guard directory.isBackup else { return 0 }
         let note: SignedNote?
         let validation: EventValidation
         do throws(DiskError) {
             note = try SignedNote.load(from: directory.disk)
             validation = try EventValidation(directory.disk, isNode: false)
         } catch { throw directory.failure(error) }
+        try judge(validation, note: note, until: until)
+        let audit = validation.audit
+        let roots = [validation.ownRoot, note?.checkpoint?.root].compactMap { $0 }
+        return roots.first { !audit.contradicted.contains($0) && !audit.isUnchecked($0) }?.size ?? 0
+    }
+
+    private func judge(_ validation: EventValidation, note: SignedNote?, until: UInt64?)
+        throws(CommandFailure)
+    {
         let tree = try? EventHashes.storedRoot(on: directory.disk)
         if let note, note.checkpoint == nil { try reportUnsignedCheckpoint(hasTree: tree != nil) }
         if let root = validation.ownRoot, validation.audit.isUnchecked(root) {

@@ -4,7 +4,6 @@ package import JSON
 package import Records
 package import Restoration
 import SegmentLog
-import Transparency
 
 /// Where a backup ends with its pieces, and how far a signed checkpoint covers them. Nothing shows
 /// that the last pieces are missing, so a restore says this.
@@ -15,17 +14,14 @@ package struct CopyEnd {
     package let isWorthTelling: Bool
     private let pieceCount: Int
     private let isBroken: Bool
-    /// `OpenedBackup.validate` compares this many events with the checkpoint.
-    private let signedSize: UInt64
+    /// The result of `OpenedBackup.validate`.
+    package var signedSize: UInt64 = 0
 
     package init(of backup: OpenedBackup) throws {
         let pieces = try backup.pieces()
         nextSequence = pieces.endedAt == nil ? nil : pieces.nextSequence
         (pieceCount, isBroken) = (pieces.count, pieces.defect != nil)
         isWorthTelling = pieces.count > 0 || pieces.defect != nil || backup.remote != nil
-        let own = try? SignedNote.load(from: backup.directory.disk)
-        let newest = own?.checkpoint == nil ? nil : own?.succeeded(in: pieces) ?? own
-        signedSize = newest?.checkpoint?.root.size ?? 0
     }
 
     package func text(after restored: Restored) -> String {

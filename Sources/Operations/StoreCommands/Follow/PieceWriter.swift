@@ -148,11 +148,15 @@ struct PieceWriter {
     }
 
     /// The newest signed checkpoint; nil if none can be had, or it covers more than `size` events.
-    private func checkpoint(within size: UInt64, from client: HTTPClient) -> String? {
+    private func checkpoint(within size: UInt64, from client: HTTPClient) -> TailPiece
+        .SignedCheckpoint?
+    {
         let source = BackupSource(client: client, patienceSeconds: Self.checkpointSeconds)
         guard let signed = try? source.checkpoint(), let root = signed.checkpoint?.root,
             root.size <= size
         else { return nil }
-        return String(decoding: signed.note, as: UTF8.self)
+        return TailPiece.SignedCheckpoint(
+            note: String(decoding: signed.note, as: UTF8.self),
+            key: String(decoding: signed.key, as: UTF8.self))
     }
 }

@@ -57,7 +57,10 @@ enum TreeCheck {
         if given == nil, arguments.value("tree") == nil, tree.directory.isBackup,
             let newest = try tree.pieces().checkpoint
         {
-            return ("\(tree.name)/\(tree.directory.prefix)\(newest.file)", Array(newest.note.utf8))
+            return (
+                "\(tree.name)/\(tree.directory.prefix)\(newest.file)",
+                Array(newest.signed.note.utf8)
+            )
         }
         let path: String = given ?? "\(tree.filesPath)/\(checkpointName)"
         let name: String = given ?? "\(tree.name)/\(tree.directory.prefix)\(checkpointName)"
