@@ -34,6 +34,11 @@ def late(server):
     return [row for row in server.status()["findings"] if row["finding"] == "copy-late"]
 
 
+def log_end(server):
+    """The next sequence. That in the status may be 100 ms old."""
+    return int(server.ask("GET", "/v1/cluster/entries?after=0").header("daybook-next-sequence"))
+
+
 def read_entries(server, after=0):
     """The bytes of all entries after the index, and the index of the last one."""
     found = b""
@@ -54,13 +59,15 @@ def read_entries(server, after=0):
 
 def test_entries_come_from_sealed_and_open_segments_until_an_erasure_rewrites_them(site):
     site.seal()
-    _, sealed = read_entries(site)
+    sealed = site.view()[1]["archived_through"]
     for number in range(30):
         assert site.post(f"long-{number}", notes=["x" * 50_000]).status == 200
-    segments = site.view()[1]["segments"]
     everything, _ = read_entries(site)
     assert all(name in everything for name in (b"first", b"long-0", b"long-29"))
-    assert site.view()[1]["segments"] == segments
+    # A response ends with its segment, and reading has sealed none.
+    assert b"long-0" not in site.ask("GET", "/v1/cluster/entries?after=0").body
+    assert site.post("last").status == 200
+    assert b"last" in read_entries(site)[0] and site.view()[1]["archived_through"] == sealed
     site.run("erase", "first", "--reason", "asked", "--wait")
     response = site.ask("GET", "/v1/cluster/entries?after=0")
     assert response.status == 410 and response.json["type"].endswith("entries-rewritten")
@@ -72,7 +79,7 @@ def test_entries_come_from_sealed_and_open_segments_until_an_erasure_rewrites_th
 
 def test_a_copy_ages_only_while_it_lacks_an_event_and_is_late_with_its_error(site):
     assert copies(site) == []
-    end = site.status()["next_sequence"]
+    end = log_end(site)
     assert report(site, until=end)["granted"]
     site.advance(1)
     assert copies(site)[0]["age_seconds"] == 0 and late(site) == []
@@ -96,11 +103,11 @@ def test_a_copy_ages_only_while_it_lacks_an_event_and_is_late_with_its_error(sit
 def test_following_adds_no_events_but_one_record_of_reading(site):
     site.call("POST", "/v1/cluster/settings", {"record_reads": True})
     read_entries(site)
-    end = site.status()["next_sequence"]
+    end = log_end(site)
     for _ in range(3):
         report(site, until=end)
         read_entries(site)
-    assert site.status()["next_sequence"] == end
+    assert log_end(site) == end
     actions = [row.get("action") for row in site.replay("resource=administration")]
     assert actions.count("cluster/backup") == 1
 

@@ -31,9 +31,10 @@ def test_recipients_are_chosen_on_the_status_page(visit, server):
     assert server.run("settings", "notify").stdout == "notify=none\n"
 
 
-def test_a_copy_shows_its_position_age_and_last_error(visit, server, scratch):
-    server.run("backup", scratch / "copied")
+def test_a_copy_shows_its_position_age_and_last_error(visit, server):
     report = {"destination": "s3://audit/<b>daybook", "writer": "1" * 32, "host": "db1"}
+    for _ in range(2):
+        server.call("POST", "/v1/cluster/backups", {"destination": report["destination"], "sequence": 0})
     end = server.status()["next_sequence"]
     server.call("POST", "/v1/cluster/copies", report | {"until": end - 1, "reason": "403 AccessDenied"})
     with visit.page(server.admin_token, "#/cluster") as page:
