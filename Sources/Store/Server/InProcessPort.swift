@@ -20,6 +20,7 @@ final class InProcessPort: Sendable {
     let facts: Locked<Facts> = .init(Facts())
     /// Set while the gateway knows that a peer hears the original of this silent node.
     let isCopy: Atomic<Bool> = .init(false)
+    private let storedEnd: Atomic<UInt64> = .init(.max)
     let node: NodeID
     /// The node's ends, until it accepts them.
     let waiting: Mailbox<GatewayLoops.HandedSocket>
@@ -27,6 +28,16 @@ final class InProcessPort: Sendable {
     init(node: NodeID) throws(SystemError) {
         self.node = node
         waiting = try Mailbox()
+    }
+
+    /// The sequence after the node's last entry; nil until the log is open. The status has only that of the
+    /// applied entries, which after a start is the last seal's until a leader is elected.
+    var logEnd: UInt64? {
+        get {
+            let end = storedEnd.load(ordering: .relaxed)
+            return end == .max ? nil : end
+        }
+        set { storedEnd.store(newValue ?? .max, ordering: .relaxed) }
     }
 
     /// Returns the gateway's end of a new connection.

@@ -109,10 +109,14 @@ def test_the_survivor_is_restored_in_place_and_may_then_be_emptied_whatever_the_
     shutil.rmtree(hosts.lose_volume(1))
     hosts.start(1, **CONTAINER)
     hosts.until_members(1, 2, 3)
+    hosts.run(1, "backup", hosts.backups(1))
+    hosts.post(1, 1)
     until(lambda: len({node["applied"] for node in hosts.status(3)["nodes"]}) == 1, SECONDS, "all are level")
+    # After a start without a leader, the survivor has applied none of the events that the backup lacks.
+    hosts.kill(3)
     for host in (1, 2):
         hosts.lose_volume(host)
-    hosts.start(1, 2, **CONTAINER)
+    hosts.start(1, 2, 3, backs_up=True, **CONTAINER)
     assert advised(hosts.until_unready(1, "daybook restore")) == ([str(hosts.data(3))], name(3))
     hosts.kill(3)
     restore(hosts, 3, hosts.data(3))

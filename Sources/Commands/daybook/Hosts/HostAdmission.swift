@@ -91,7 +91,7 @@ struct HostAdmission: Sendable {
                 try invite(guest)
             } catch { decider.note(guest, obstacle: "\(list.own) cannot invite it: \(error)") }
         }
-        publishCopies(view, snapshot, of: host, replies)
+        publishCopies(snapshot, of: host, replies)
         let offers = decider.offers
         status.withLock {
             $0.route?.host.offers = offers
@@ -103,7 +103,7 @@ struct HostAdmission: Sendable {
 
     /// Tells the status which members have lost their store and, without a leader, which copies exist.
     private func publishCopies(
-        _ view: ClusterView, _ snapshot: ClusterSnapshot, of asker: EnrolmentHost,
+        _ snapshot: ClusterSnapshot, of asker: EnrolmentHost,
         _ replies: [String: EnrolmentReply]
     ) {
         var volumes: [UInt64: String] = [:]
@@ -116,8 +116,8 @@ struct HostAdmission: Sendable {
         }
         var store = LogCopy(.store, at: root)
         (store.cluster, store.time) = (cluster, foundedAt)
-        if let own = view.node(UInt64(node.value)), own.isReachable {
-            store.nextSequence = own.nextSequence
+        if let end = status.withLock({ $0.logEnd }) {
+            store.nextSequence = end
         } else {
             store.problem = "is not open yet"
         }

@@ -301,6 +301,7 @@ package final class NodeServer {
         replica.measured(free: free, total: total, &turn)
         if space.isDue(now: now) { space.start(read { $0.spaceSurvey(at: Self.wall) }, now: now) }
         commitMarks.offer(read { $0.commitMark }, now: now)
+        inProcessPort?.logEnd = read { $0.catalogue.nextSequence.value }
         replica.host.oldHosts = oldHosts.hosts(now: now)
         if restartCheck.look(at: connections.links, now: now) {
             replica.host.disabledUnit = restartCheck.disabledUnit

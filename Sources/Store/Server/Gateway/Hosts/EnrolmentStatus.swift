@@ -15,6 +15,8 @@ package struct EnrolmentStatus: Sendable {
     /// A reason for `/health/member` to fail that the node does not know.
     package var unreadiness: String?
     package var findings: [Finding] = []
+    /// The sequence at which a restore of this host's store would end; nil until the log is open.
+    package var logEnd: UInt64?
     /// The values for `NodeView.volume`, by the node's number.
     package var volumes: [UInt64: String] = [:]
     /// The value for `ClusterView.restoreAdvice`.

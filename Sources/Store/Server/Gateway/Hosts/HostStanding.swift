@@ -54,6 +54,8 @@ final class HostStanding {
             isFounding = false
             host.enrolment?.withLock { $0.isFounding = false }
         }
+        let logEnd = port.logEnd
+        host.enrolment?.withLock { $0.logEnd = logEnd }
         let silentSince = port.facts.withLock { $0.silentSince }
         wasInDoubt = mayBeCopy(loop)
         if silentSince != nil, wasInDoubt { lastSilentAt = now }
