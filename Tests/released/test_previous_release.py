@@ -25,7 +25,7 @@ LEFT_OUT = (
     *("hosts/test_cluster_guide.py", "hosts/test_fresh_debian.py", "hosts/test_invitations.py"),
     *("hosts/test_package.py", "hosts/test_package_tool.py", "hosts/test_packaged_backups.py"),
     *("hosts/test_host_recipes.py", "hosts/test_joined_upgrade.py", "hosts/test_other_systems.py"),
-    *("hosts/test_rehearsal.py", "hosts/test_shared_name.py"),
+    *("hosts/test_rehearsal.py", "hosts/test_shared_name.py", "backup/test_recovery.py"),
 )
 # This test looks up a line of the new program in the release's sources.
 READS_SOURCES = "test_a_trap_leaves_one_log_line_with_its_source_line"
