@@ -40,6 +40,7 @@ def test_a_copy_shows_its_position_age_and_last_error(visit, server):
     with visit.page(server.admin_token, "#/cluster") as page:
         press(page, "all backups")
         expect(page.locator("#last-backup")).to_contain_text(re.compile("copy: .* behind"))
+        expect(page.locator("#log li.backup").last).to_contain_text("Copy")
         copy = page.locator("#backups li").first
         for text in (report["destination"], f"Copied through sequence {end - 2}, ", "403 AccessDenied"):
             expect(copy).to_contain_text(text)

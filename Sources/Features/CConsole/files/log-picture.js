@@ -94,6 +94,18 @@ function backupLane(cluster) {
   return { ...lane, next, text: behindText(cluster.next_sequence - next) };
 }
 
+/**
+ * The destinations that follow the log.
+ * @param {Row} cluster @returns {Lane[]}
+ */
+function copyLanes(cluster) {
+  const copies = /** @type {Row[]} */ (cluster.backups?.copies ?? []);
+  return copies.map((copy) => {
+    const [lane, next] = [{ name: copies.length === 1 ? "Copy" : copy.destination, kind: "backup" }, (copy.last_sequence ?? -1) + 1];
+    return cluster.serves ? { ...lane, next, text: behindText(Math.max(cluster.next_sequence - next, 0)) } : { ...lane, text: "Position unknown" };
+  });
+}
+
 /** @param {Row} reader @returns {Lane} */
 function readerLane(reader) {
   const behind = revisionsBehind(reader);
@@ -131,7 +143,7 @@ export function logSection(signal) {
 
   /** @param {Row} cluster @param {Row[]} readers */
   function draw(cluster, readers) {
-    const lanes = [...nodeLanes(cluster.nodes), ...cluster.backups ? [backupLane(cluster)] : [], ...readers.slice(0, READER_LIMIT).map(readerLane)];
+    const lanes = [...nodeLanes(cluster.nodes), ...cluster.backups ? [backupLane(cluster), ...copyLanes(cluster)] : [], ...readers.slice(0, READER_LIMIT).map(readerLane)];
     // Expired events take no room on the axis.
     const [start, end] = [cluster.retention?.oldest_event?.sequence ?? 0, Math.max(cluster.next_sequence, bars.at(-1)?.next ?? 0)];
     /** @type {Axis} */
