@@ -147,7 +147,7 @@ class TestCommands:
             assert ID in piped, ascii(words)
 
     def test_errors_warnings_lists_and_verdicts_show_no_control_character(self, box):
-        key = (box.root / f"{NAME}-backup/log.vkey").read_text().strip()
+        key = (box.root / f"{NAME}-backup/latest/log.vkey").read_text().strip()
         commands = [*OTHERS, *(("verify", f"{NAME}{end}.tar", "--key", key) for end in ("", "-period"))]
         results = [run_on_terminal(box, *words, *flags) for words in commands for flags in ((), ("--json",))]
         assert [str(result) for result in results if result.crashed] == []

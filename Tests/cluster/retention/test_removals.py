@@ -5,6 +5,7 @@ import contextlib
 import pytest
 from support import releases
 from support.cluster import FULL_TOKEN, SMALL_SEGMENTS, TIMEOUT
+from support.dated_backups import undated
 from support.harness import BINARY, until
 from support.removal_records import ACTION, causes, removal_records
 from support.served_directory import ServedDirectory
@@ -63,7 +64,7 @@ def replace_leader(cluster):
 
 @pytest.fixture(scope="class")
 def backup(cluster, scratch):
-    insist(cluster, "backup", scratch / "backup")
+    insist(cluster, "backup", undated(scratch / "backup"))
     return scratch / "backup"
 
 
