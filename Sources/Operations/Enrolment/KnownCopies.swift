@@ -101,7 +101,7 @@ package struct KnownCopies {
         guard let newest else { return list }
         let isComplete = unknownHosts.isEmpty && rows.allSatisfy(\.copy.problem.isEmpty)
         return list + (isComplete ? "" : " A copy whose end is unknown may be the newest.")
-            + " Only if the other volumes are lost for good, \(steps(restoring: newest))"
+            + " Only if the missing volumes are lost for good, \(steps(restoring: newest))"
     }
 
     private static func end(of copy: LogCopy, newest: LogCopy?) -> String {

@@ -22,6 +22,7 @@ def test_each_host_has_one_card_and_one_finding(browsing, scratch):
             expect(page.locator("[data-finding=node-silent]")).to_have_count(0)
             for host, state in ((1, "Empty"), (2, "Empty"), (3, "Running")):
                 expect(page.locator("#hosts h2", has_text=name(host))).to_have_text(name(host) + state)
+            expect(page.locator("main")).not_to_contain_text("Nodes ")
             browsing.take(page, "cluster-empty-hosts", full_page=True)
 
 

@@ -7,8 +7,15 @@ import { size } from "./space.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
-/** @param {number[]} ids */
-export const nodeList = (ids) => `node${ids.length > 1 ? "s" : ""} ${ids.join(", ").replace(/, (\d+)$/, " and $1")}`;
+/**
+ * The names of listed hosts, or else the nodes' numbers.
+ * @param {number[]} ids @param {Row[]} nodes @param {string} [word] that precedes numbers
+ */
+export function nodeList(ids, nodes, word = "node") {
+  const names = ids.map((id) => nodes.find((node) => node.id === id)?.summary.name);
+  const joined = (/** @type {(string | number)[]} */ parts) => parts.join(", ").replace(/, (\S+)$/, " and $1");
+  return names.every(Boolean) ? joined(names) : `${word}${ids.length > 1 ? "s" : ""} ${joined(ids)}`;
+}
 
 /** @param {Row} node @param {Row} cluster @param {Row[]} tasks */
 function card(node, cluster, tasks) {
@@ -39,10 +46,7 @@ export function hostCards(cluster, tasks, isDemo) {
 
 /** @param {Row} node @param {Row[]} nodes */
 function links({ id, hears = [], does_not_hear: missed = [] }, nodes) {
-  const list = (/** @type {number[]} */ ids) => {
-    const names = ids.map((peer) => nodes.find((node) => node.id === peer)?.summary.name);
-    return names.every(Boolean) ? names.join(" and ") : nodeList(ids);
-  };
+  const list = (/** @type {number[]} */ ids) => nodeList(ids, nodes);
   const unknown = nodes.map((peer) => peer.id).filter((peer) => ![id, ...hears, ...missed].includes(peer));
   return [hears.length && `Receives from ${list(hears)}.`, missed.length && `Receives nothing from ${list(missed)}.`, unknown.length && `Unknown for ${list(unknown)}.`].filter(Boolean).join(" ");
 }

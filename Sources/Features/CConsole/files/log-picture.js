@@ -81,7 +81,7 @@ function nodeLanes(nodes) {
   return [...new Set(nodes.map(key))].map((shared) => {
     const group = nodes.filter((node) => key(node) === shared);
     const name = nodes.length === 1 ? "This host" : group.length === nodes.length ? "All nodes"
-      : group.length > 4 ? `${group.length} nodes` : `N${nodeList(group.map((node) => node.id)).slice(1)}`;
+      : group.length > 4 ? `${group.length} nodes` : nodeList(group.map((node) => node.id), nodes, "Node");
     return { name, kind: "node", text: group[0].summary.position.replace(/^Has/, group.length > 1 ? "Have" : "Has"), next: group[0].confirmed_sequence };
   });
 }
