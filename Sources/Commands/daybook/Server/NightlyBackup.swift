@@ -33,6 +33,7 @@ struct NightlyBackup: Sendable {
             "DAYBOOK_HOST_NAME": arguments.value("host-name"),
             "DAYBOOK_CLUSTER_HOSTS": arguments.value("cluster-hosts"),
             BackupCommand.nightlyVariable: "true", LocalServer.variable: addressFile,
+            Installation.containerVariable: Environment.value(Installation.containerVariable),
             FollowCommand.intervalFlag.variable: Environment.value(
                 FollowCommand.intervalFlag.variable),
         ].compactMapValues(\.self)
