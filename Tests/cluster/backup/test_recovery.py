@@ -90,6 +90,8 @@ class TestRecoveryGuide:
         story.expected = rows(site, "db3.example.com")
         site.run("ssh root@db3.example.com 'systemctl start daybook-backup'")
         story.versions = current_versions(store)
+        said = site.attempt(LOAD + 'daybook doctor "$BACKUP_DIRECTORY"').stdout
+        assert "has no keys" in said and "lifecycle" not in said and "keeps deleted" not in said, said
 
     def test_the_key_of_the_owner_can_hide_the_objects_but_not_remove_them(self, site, store, story):
         for key, version in story.versions.items():

@@ -57,7 +57,7 @@ final class KeySaver {
         if let saved, saved.cluster == cluster, saved.bundle == present { return }
         for line in (present.files[KeyBundle.omissions] ?? []).split(separator: 0x0A) {
             let reason = String(decoding: line, as: UTF8.self)
-            warnings.printOnce("daybook: warning: a file of the settings is not saved: \(reason)")
+            warnings.printOnce("a file of the settings is not saved: \(reason)")
         }
         try upload(present, under: secret, cluster: cluster)
         saved = (cluster, present)
@@ -88,6 +88,6 @@ final class KeySaver {
 
     private func warn(_ text: String) {
         warnings.printOnce(
-            "daybook: warning: the keys and settings are not uploaded to \(bucket.url): \(text)")
+            "the keys and settings are not uploaded to \(bucket.url): \(text)")
     }
 }
