@@ -61,17 +61,22 @@ class TestBackupsByHand:
 
     def test_the_secret_of_the_cluster_is_the_default(self, server, bucket):
         assert "not in the backup" not in back_up(server, bucket, CLUSTER_SECRET).stdout
-        assert "which the secret opens" in run(bucket, SECRET | CLUSTER_SECRET, "verify")
+        assert "which the secret opens" in run(bucket, {"DAYBOOK_BACKUP_SECRET": "Ab" * 32}, "verify")
+
+    def test_another_secret_by_hand_destroys_nothing(self, server, bucket, tmp_path):
+        (first,) = bucket.keys("keys/")
+        assert f"{first}, which stays" in back_up(server, bucket, SECRET | CLUSTER_SECRET).stderr
+        assert f"under another secret {first}" in run(bucket, SECRET, "verify")
+        assert "keys: the certificate authority" in run(
+            bucket, CLUSTER_SECRET, "restore", "--data", tmp_path / "data"
+        )
 
     def test_only_a_change_is_uploaded_and_replaces_the_object(self, server, bucket):
-        first = bucket.objects("keys/")
-        back_up(server, bucket, SECRET | CLUSTER_SECRET)
-        second = bucket.objects("keys/")
-        back_up(server, bucket, SECRET)
-        assert bucket.objects("keys/") == second
+        assert "is now replaced" in back_up(server, bucket, SECRET | {"DAYBOOK_NIGHTLY": "true"}).stderr
+        second = bucket.keys("keys/")
         server.offline("tls", "renew", "--dir", server.data() / "tls", "--permit", "audit.example.org")
         back_up(server, bucket, SECRET)
-        assert [key[-2:] for key in (*first, *second, *bucket.keys("keys/"))] == ["/1", "/2", "/3"]
+        assert [key[-2:] for key in (*second, *bucket.keys("keys/"))] == ["/2", "/3"]
 
     def test_a_key_that_the_host_has_lost_stays_in_the_bucket(self, server, bucket):
         before, key = bucket.objects("keys/"), server.data() / "genesis.target-key"

@@ -78,6 +78,12 @@ struct BucketPruning {
             }
             try bucket.delete(piece.key)
         }
+        // The keys go with a cluster's last backup, or they would outlast each change of the secret.
+        if !places.contains(where: { $0.cluster == cluster }) {
+            for object in try SavedKeys.list(in: bucket, of: cluster) {
+                try bucket.delete(object.key)
+            }
+        }
         let digests = backups.all.filter { $0.marker.clusterID == cluster }
             .flatMap(\.files).flatMap(\.digests)
         let named = Set(digests.compactMap { files.object($0)?.key })

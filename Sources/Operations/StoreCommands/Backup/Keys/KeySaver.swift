@@ -65,25 +65,39 @@ final class KeySaver {
 
     private func upload(_ present: KeyBundle, under secret: KeySecret, cluster: Identifier) throws {
         let host = BackupRecorder.host
-        var objects = try SavedKeys.list(in: bucket, of: cluster).filter { $0.host == host }
-        let previous = try objects.last.flatMap { last in
-            try last.bytes(in: bucket).flatMap {
-                try? KeyBundle.open($0, as: last.key, with: [secret])
+        let objects = try SavedKeys.list(in: bucket, of: cluster).filter { $0.host == host }
+        var opened: [(key: String, bundle: KeyBundle)] = []
+        var others: [String] = []
+        for object in objects {
+            guard let bytes = try object.bytes(in: bucket) else { continue }
+            if let bundle = try? KeyBundle.open(bytes, as: object.key, with: [secret]) {
+                opened.append((object.key, bundle))
+            } else {
+                others.append(object.key)
             }
         }
         var bundle = present
         for name in Self.lasting {
-            bundle.files[name] = present.files[name] ?? previous?.files[name]
+            bundle.files[name] = present.files[name] ?? opened.last?.bundle.files[name]
         }
-        if bundle == previous {
-            objects.removeLast()
+        if bundle == opened.last?.bundle {
+            opened.removeLast()
         } else {
             let key = SavedKeys.key(cluster, host: host, number: (objects.last?.number ?? 0) + 1)
             // If the object exists, another process of this host has just saved the same files.
             guard try bucket.put(key, bundle.sealed(under: secret, as: key)) else { return }
         }
-        // A secret that was replaced must open nothing any more.
-        for old in objects { try bucket.delete(old.key) }
+        for old in opened { try bucket.delete(old.key) }
+        // A run by hand may have a mistyped secret, so only the service ends another one's objects.
+        for key in others {
+            if BackupRecorder.isService { try bucket.delete(key) }
+            warnings.printOnce(
+                "\(secret.source) does not open \(bucket.url)/\(key), which "
+                    + (BackupRecorder.isService
+                        ? "is now replaced. A restore needs the present secret"
+                        : "stays. Check the secret, or delete that object if its secret is no longer used")
+            )
+        }
     }
 
     private func warn(_ text: String) {

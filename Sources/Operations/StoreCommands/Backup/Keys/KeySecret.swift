@@ -16,15 +16,21 @@ package struct KeySecret: Equatable, Sendable {
     package static func ofCluster(file: String?) throws -> KeySecret? {
         let variable = Environment.value(clusterVariable).flatMap { $0.isEmpty ? nil : $0 }
         return try (file.map { try TextFile.read($0, limit: 4_096) } ?? variable).map {
-            KeySecret(
-                text: $0.filter { !$0.isWhitespace }.lowercased(), source: "the cluster's secret")
+            KeySecret(text: digits($0), source: "the cluster's secret")
         }
+    }
+
+    private static func digits(_ text: String) -> String {
+        text.filter { !$0.isWhitespace }.lowercased()
     }
 
     /// The secrets that this process has, the backups' own first.
     static func all(clusterFile: String? = nil) throws -> [KeySecret] {
         let words = (Environment.value(variable) ?? "").split(whereSeparator: \.isWhitespace)
-        let own = KeySecret(text: words.joined(separator: " "), source: variable)
+        let text = words.joined(separator: " ")
+        // The variable may hold a lost cluster's secret, which must count the same there.
+        let isDigits = digits(text).count == 64 && digits(text).allSatisfy(\.isHexDigit)
+        let own = KeySecret(text: isDigits ? digits(text) : text, source: variable)
         let file = clusterFile ?? Environment.value("\(clusterVariable)_FILE")
         return try [own, ofCluster(file: file == "" ? nil : file)].compactMap(\.self)
             .filter { !$0.text.isEmpty }

@@ -44,11 +44,9 @@ package struct SavedKeys {
         }.sorted { ($0.host, $0.number) < ($1.host, $1.number) }
     }
 
-    /// The last object of each host, the newest first.
-    private static func current(in bucket: Bucket, of cluster: Identifier) throws -> [Object] {
-        let all = try list(in: bucket, of: cluster)
-        return Dictionary(all.map { ($0.host, $0) }) { _, later in later }.values
-            .sorted { ($0.savedAt, $0.host) > ($1.savedAt, $1.host) }
+    private static func newestFirst(in bucket: Bucket, of cluster: Identifier) throws -> [Object] {
+        try list(in: bucket, of: cluster)
+            .sorted { ($0.savedAt, $0.host, $0.number) > ($1.savedAt, $1.host, $1.number) }
     }
 
     /// Opens the keys that belong to the backup at `url`; nil if the bucket has none. Throws if it
@@ -62,8 +60,8 @@ package struct SavedKeys {
         let (secrets, ownHost) = (try KeySecret.all(), BackupRecorder.host)
         var opened: [(object: Object, bundle: KeyBundle)] = []
         var problems: [String] = []
-        for object in try current(in: bucket, of: cluster)
-        where opened.isEmpty || object.host == ownHost {
+        for object in try newestFirst(in: bucket, of: cluster)
+        where opened.isEmpty || object.host == ownHost && opened.last?.object.host != ownHost {
             let bytes = try object.bytes(in: bucket) ?? []
             do {
                 opened.append((object, try KeyBundle.open(bytes, as: object.key, with: secrets)))
@@ -81,22 +79,36 @@ package struct SavedKeys {
             settingsHost: own.object.host)
     }
 
-    /// Checks every host's object, and returns a line for `verify` and `doctor`; nil if there is none.
+    /// Checks every object, and returns a line for `verify` and `doctor`; nil if there is none.
     /// Throws if one is damaged, or if this process has a secret that opens none.
     private static func check(in bucket: Bucket, of cluster: Identifier) throws -> String? {
-        let objects = try current(in: bucket, of: cluster)
+        let (objects, secrets) = (try newestFirst(in: bucket, of: cluster), try KeySecret.all())
         guard let newest = objects.first else { return nil }
+        var (good, closed) = ([Object](), [String]())
         for object in objects {
-            let bytes = try object.bytes(in: bucket) ?? []
-            do throws(KeyBundle.Defect) { _ = try KeyBundle.parts(of: bytes) } catch {
-                throw KeysUnreadable(description: text(error, of: object, in: bucket, []))
+            // Its host has just replaced an object that is gone.
+            guard let bytes = try object.bytes(in: bucket) else { continue }
+            do {
+                _ = try KeyBundle.open(bytes, as: object.key, with: secrets)
+                good.append(object)
+            } catch KeyBundle.Defect.otherSecret {
+                if secrets.isEmpty { good.append(object) } else { closed.append(object.key) }
+            } catch let defect as KeyBundle.Defect {
+                throw KeysUnreadable(description: text(defect, of: object, in: bucket, secrets))
             }
         }
-        let hasSecret = try !KeySecret.all().isEmpty
-        if hasSecret { _ = try open(in: bucket, of: cluster) }
-        return "the keys and settings of \(objects.map(\.host).sorted().joined(separator: ", ")), "
-            + "last saved at \(RFC3339.text(newest.savedAt)), "
-            + (hasSecret ? "which the secret opens" : "not opened without \(KeySecret.variable)")
+        guard let last = good.first else {
+            guard !closed.isEmpty else {
+                throw CommandFailure(
+                    .notReady, "the keys in \(bucket.url) changed while they were read: try again")
+            }
+            throw KeysUnreadable(description: text(.otherSecret, of: newest, in: bucket, secrets))
+        }
+        let hosts = Set(good.map(\.host)).sorted().joined(separator: ", ")
+        return "the keys and settings of \(hosts), last saved at \(RFC3339.text(last.savedAt)), "
+            + (secrets.isEmpty
+                ? "not opened without \(KeySecret.variable)" : "which the secret opens")
+            + (closed.isEmpty ? "" : ", and under another secret \(closed.joined(separator: ", "))")
     }
 
     private static func text(
