@@ -87,7 +87,7 @@ struct BucketResponseTests {
         let page = try #require(root(Self.listing).flatMap(ListingPage.init))
         #expect(page.continuation == "1/+=")
         #expect(
-            page.items.map { "\($0.key) \($0.byteCount) \($0.etag)" } == ["a&b/ü 5 5d41", " b 0 "])
+            page.items.map { "\($0.key) \($0.byteCount)" } == ["a&b/ü 5", " b 0"])
         #expect(page.items[0].modifiedAt.microseconds == 1_800_000_000_250_000)
     }
 

@@ -8,8 +8,6 @@ package struct ListingPage: Equatable, Sendable {
         package let key: String
         package let byteCount: Int
         package let modifiedAt: Timestamp
-        /// The entity tag, without its quotes.
-        package let etag: String
     }
 
     package private(set) var items: [Item] = []
@@ -30,8 +28,7 @@ package struct ListingPage: Equatable, Sendable {
                 let byteCount = Int(child["Size"]?.text ?? ""), byteCount >= 0,
                 let time = Self.time(child["LastModified"]?.text ?? "")
             else { return nil }
-            let etag = (child["ETag"]?.text ?? "").filter { $0 != "\"" }
-            items.append(Item(key: key, byteCount: byteCount, modifiedAt: time, etag: etag))
+            items.append(Item(key: key, byteCount: byteCount, modifiedAt: time))
         }
     }
 

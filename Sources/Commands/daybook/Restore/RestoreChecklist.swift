@@ -273,8 +273,8 @@ struct RestoreChecklist {
             + "\(isContainer ? "the containers' settings" : "/etc/daybook"), set them again."
         items += keys?.items ?? [settings]
         items.append(
-            "Backups: make one after the start. Dated backups go on in their directory; one without "
-                + "--keep needs a new directory.")
+            "Backups: make one after the start. Dated backups go on in their directory or bucket; "
+                + "a directory with a single backup does not.")
     }
 
     /// One item as lines that fit a terminal.

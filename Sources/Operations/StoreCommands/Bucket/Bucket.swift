@@ -12,8 +12,6 @@ package struct BucketObject: Equatable, Sendable {
     package let byteCount: Int
     /// When the object was written, on the store's clock.
     package let modifiedAt: Timestamp
-    /// The entity tag, without its quotes. It is the MD5 digest only in some stores.
-    package let etag: String
 }
 
 /// The objects below `s3://bucket/prefix`, with the settings of the `AWS_` variables.
@@ -92,8 +90,7 @@ package final class Bucket {
             for item in page.items where !item.key.hasSuffix("/") || item.byteCount > 0 {
                 let key = String(decoding: item.key.utf8.dropFirst(root.utf8.count), as: UTF8.self)
                 objects[key] = BucketObject(
-                    key: key, byteCount: item.byteCount, modifiedAt: item.modifiedAt,
-                    etag: item.etag)
+                    key: key, byteCount: item.byteCount, modifiedAt: item.modifiedAt)
             }
             guard let token = page.continuation else {
                 // SeaweedFS lists folder by folder, which is another order.

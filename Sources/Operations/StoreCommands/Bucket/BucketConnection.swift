@@ -20,7 +20,8 @@ final class BucketConnection {
     private static let patienceNanoseconds: UInt64 = 60 * second
     /// An attempt fails when it has moved almost nothing for so long.
     private static let stallSeconds: Int = 30
-    /// An attempt fails when it is slower than this on the whole.
+    /// An attempt ends when its request, or the longest response that it accepts, would have passed
+    /// at this speed.
     private static let slowestBytesPerSecond: Int = 10_000
     /// Stores refuse a signature whose time is five or fifteen minutes off.
     private static let skewMicroseconds: UInt = 60_000_000
