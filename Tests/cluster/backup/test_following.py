@@ -359,6 +359,18 @@ def test_a_bucket_that_refuses_is_reported_and_caught_up_and_an_idle_one_gets_no
     assert site.restored_ids() == site.posted
 
 
+def test_the_writer_takes_the_bucket_back_from_a_drill(proxied):
+    site, _ = proxied
+    with site.follower(), Sandbox() as spare:
+        site.until_copied(site.post())
+        drill = Site(spare, site.bucket)
+        spare.run("restore", drill.destination, "--data", drill.data).expect(0)
+        with spare.serving(drill.data):
+            spare.run("backup", drill.destination).expect(0)
+        site.until_copied(site.post())
+    assert site.restored_ids() == site.posted
+
+
 def test_what_cannot_be_followed_is_refused_at_once(local):
     for flags, text in ((("--pipe", "cat"), "--pipe"), (("--keep", "0"), "--keep")):
         local.box.run("backup", local.directory, "--follow", *flags).expect(2, text)

@@ -101,7 +101,12 @@ package struct OpenedBackup {
         } catch { throw directory.failure(error) }
         try judge(validation, note: note, until: until)
         let audit = validation.audit
-        let roots = [validation.ownRoot, note?.checkpoint?.root].compactMap { $0 }
+        // A piece's checkpoint counts only if the backup's key has signed it too, or the backup has none.
+        let newest = SignedNote.newest(in: validation.pieces).map {
+            SignedNote(note: $0.note, key: note?.key ?? $0.key)
+        }
+        let roots = [newest, note].compactMap { $0?.checkpoint?.root }
+            .filter { $0 == note?.checkpoint?.root || $0 == validation.ownRoot }
         return roots.first { !audit.contradicted.contains($0) && !audit.isUnchecked($0) }?.size ?? 0
     }
 

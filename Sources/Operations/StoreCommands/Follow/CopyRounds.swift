@@ -21,6 +21,8 @@ struct CopyState: Sendable {
     var failure: String?
     /// Whether a backup is being made.
     var isBackingUp: Bool = false
+    /// Set when a backup has failed, until the lease was given up so that another host can try.
+    var shouldYield: Bool = false
 }
 
 /// The thread of `backup --follow` that touches the destination, which may hang. Each round writes the
@@ -47,6 +49,7 @@ final class CopyRounds {
     /// Returns after the round that follows the order to stop.
     func run() {
         var role: CopyState.Role = .standby
+        removeLeftovers()
         while true {
             let (present, now) = (state.withLock { $0 }, Clock.monotonicNanoseconds())
             if collectChild() || present.role != role {
@@ -66,8 +69,17 @@ final class CopyRounds {
         guard child?.hasEnded() == true else { return false }
         hasChildFailed = child?.succeeds() != true
         (child, childEndedAt) = (nil, Clock.monotonicNanoseconds())
-        state.withLock { $0.isBackingUp = false }
+        state.withLock { [hasChildFailed] in
+            ($0.isBackingUp, $0.shouldYield) = (false, hasChildFailed)
+        }
+        if hasChildFailed { removeLeftovers() }
         return true
+    }
+
+    /// A backup that was killed leaves its temporary copy, which erasures do not reach. Making a
+    /// scratch directory removes those, and this host may never make another backup.
+    private func removeLeftovers() {
+        if Bucket.isURL(settings.path) { try? ScratchDirectory().remove() }
     }
 
     private func attempt(_ present: CopyState) {

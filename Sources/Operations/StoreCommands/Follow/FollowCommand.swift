@@ -8,7 +8,8 @@ import Records
 // 1. The first thread asks the cluster for the lease of the destination every few seconds. The same
 //    request renews it, and reports how far the copy reaches. This thread never touches the destination.
 // 2. While it has the lease, `CopyRounds` writes. The lease only saves work: two writers do no harm.
-// 3. After six intervals of failures it gives the lease up for a moment, so that another host can try.
+// 3. After six intervals of failures, or a failed backup, it gives the lease up for a moment, so that
+//    another host can try.
 // 4. A signal ends it after one more round. A refusal that time cannot cure ends it at once.
 
 /// `daybook backup DEST --follow`: keeps a destination within seconds of the log, until it is stopped.
@@ -126,7 +127,9 @@ package struct FollowCommand {
             let isWriter = present.role == .writer
             if !isWriter || present.failure == nil || present.isBackingUp { goodAt = now }
             if now >= due || isWriter && present.copiedUntil != reportedUntil {
-                let releases = now - goodAt >= Self.failedIntervals * settings.intervalNanoseconds
+                let patience = Self.failedIntervals * settings.intervalNanoseconds
+                let releases = isWriter && present.shouldYield || now - goodAt >= patience
+                if present.shouldYield { state.withLock { $0.shouldYield = false } }
                 try renew(present, releases: releases)
                 (reportedUntil, due) = (present.copiedUntil, now + (releases ? 2 : 1) * period)
             }

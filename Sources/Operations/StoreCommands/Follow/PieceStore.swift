@@ -7,8 +7,8 @@ import SegmentLog
 
 /// The destination of `backup --follow`: dated backups, each with its pieces.
 protocol PieceStore {
-    /// A cheap listing that changes whenever a backup of the cluster is added or removed.
-    func listing(of cluster: Identifier) throws -> [String]
+    /// A cheap listing that changes whenever a backup is added or removed, also one of another cluster.
+    func listing() throws -> [String]
     /// nil if there is no backup, or the newest cannot be read.
     func newest() throws -> Generation?
     /// The pieces that end after the entry `index`.
@@ -54,7 +54,7 @@ struct DirectoryPieces: PieceStore {
     /// Tells whether the server shares the disk, and how much must stay free for it.
     var cluster: ClusterView = .init()
 
-    func listing(of cluster: Identifier) -> [String] { Generations.list(path).map(\.name) }
+    func listing() -> [String] { Generations.list(path).map(\.name) }
 
     func newest() -> Generation? {
         let all = Generations.list(path)
@@ -87,9 +87,7 @@ struct DirectoryPieces: PieceStore {
 struct BucketPieces: PieceStore {
     let bucket: Bucket
 
-    func listing(of cluster: Identifier) throws -> [String] {
-        try bucket.list("backups/\(cluster)/").map(\.key)
-    }
+    func listing() throws -> [String] { try bucket.list("backups/").map(\.key) }
 
     func newest() throws -> Generation? {
         let backups = try BucketBackups(bucket)

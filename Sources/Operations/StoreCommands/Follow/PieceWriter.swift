@@ -63,14 +63,14 @@ struct PieceWriter {
     init(_ store: any PieceStore, cluster: Identifier) throws {
         self.store = store
         self.cluster = cluster
-        listing = try store.listing(of: cluster)
+        listing = try store.listing()
         try load()
     }
 
     /// Moves on to the newest backup if the backups have changed, and says whether they have.
     @discardableResult
     mutating func refresh() throws -> Bool {
-        let present = try store.listing(of: cluster)
+        let present = try store.listing()
         guard present != listing else { return false }
         try load()
         listing = present
