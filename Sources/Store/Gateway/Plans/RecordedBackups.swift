@@ -11,7 +11,8 @@ struct RecordedBackups {
     /// Beyond this many the oldest is forgotten, and its next read is recorded again.
     private static let limit = 16
 
-    private var recorded: [(credential: TokenID, at: Instant)] = []
+    /// `followedAt` is the time of the record, or of the last read of entries that it has covered.
+    private var recorded: [(credential: TokenID, at: Instant, followedAt: Instant)] = []
 
     func covers(_ credential: TokenID, now: Instant) -> Bool {
         recorded.contains {
@@ -19,11 +20,13 @@ struct RecordedBackups {
         }
     }
 
-    /// Like `covers`, and the record then counts from now. A copy reads all the time, and a record
-    /// every hour would keep an idle cluster's copy busy.
+    /// Whether a record covers a read of entries. For those, and not for chunks, it then counts from
+    /// now: a copy reads all the time, and a record every hour would keep an idle cluster's copy busy.
     mutating func extend(_ credential: TokenID, now: Instant) -> Bool {
-        guard covers(credential, now: now) else { return false }
-        recorded = recorded.filter { $0.credential != credential } + [(credential, now)]
+        guard let row = recorded.first(where: { $0.credential == credential }),
+            now.nanoseconds(since: row.followedAt) < Self.validNanoseconds
+        else { return false }
+        recorded = recorded.filter { $0.credential != credential } + [(credential, row.at, now)]
         return true
     }
 
@@ -34,6 +37,6 @@ struct RecordedBackups {
         default: return
         }
         recorded.removeAll { $0.credential == command.command.author }
-        recorded = recorded.suffix(Self.limit - 1) + [(command.command.author, now)]
+        recorded = recorded.suffix(Self.limit - 1) + [(command.command.author, now, now)]
     }
 }
