@@ -44,7 +44,10 @@ spec:
   podManagementPolicy: Parallel
   # A change of this file restarts nothing: run ./kubernetes-roll.sh after `kubectl apply`.
   # A RollingUpdate ignores the budget, and would stop a second pod while one is down.
-  updateStrategy: {type: OnDelete}
+  updateStrategy:
+    type: OnDelete
+    # `kubectl apply` would otherwise keep the default that an earlier file has left, and be refused.
+    rollingUpdate: null
   selector:
     matchLabels: {app: daybook}
   template:

@@ -7,7 +7,10 @@ import pytest
 from support.containers import GUIDES_BUCKET, block, eventually, guides_bucket
 from support.engine import HOST_NAME, IMAGE
 from support.guides import replaced
+from support.harness import ROOT
 from support.kubernetes import NAMESPACE, Kubernetes, StatefulSet
+from support.packaging import output
+from support.releases import PREVIOUS
 
 pytestmark = pytest.mark.long_only
 
@@ -54,6 +57,11 @@ class TestStatefulSet:
     def bucket(engine):
         with guides_bucket(engine) as variables:
             yield variables
+
+    def test_the_file_can_be_applied_over_that_of_the_previous_release(self, hosts):
+        old = output("git", "-C", ROOT, "show", f"{PREVIOUS.commit}:cluster/containers/kubernetes.yaml")
+        (hosts.folder / "old.yaml").write_text(replaced(old, {"replicas: 3": "replicas: 0"}))
+        hosts.run("kubectl apply -f old.yaml && kubectl apply -f kubernetes.yaml")
 
     def test_three_pods_form_a_cluster_that_clients_reach_by_the_service(self, hosts):
         hosts.run(block("--from-literal"), seconds=900)
