@@ -175,6 +175,13 @@ class TestUploads:
         for path in listed(box, bucket):
             box.run("verify", path).expect(0)
 
+    def test_pieces_whose_record_has_vanished_stay_for_a_day(self, box, bucket):
+        cluster = night(box, bucket.url, "14", "--json").expect(0).json["cluster_id"]
+        bucket.put(orphan := f"pieces/{cluster}/2020-01-01T000000Z/other", b"entries")
+        for days, left in ((0, [orphan]), (1, [])):
+            night(box, bucket.url, **clock_after(days)).expect(0)
+            assert bucket.keys("pieces/") == left
+
     @pytest.mark.parametrize("kind", ["versioned", "locked"])
     def test_a_bucket_that_keeps_versions_works_and_doctor_asks_for_a_rule(self, box, store, kind):
         bucket = use(box, store.bucket(**{kind: True}))

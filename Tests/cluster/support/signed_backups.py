@@ -22,7 +22,8 @@ def back_up(cluster: Cluster, name: str, *flags: str) -> Done:
         return bool(response.status == 200 and int(response.body.split(b"\n")[1]) >= end)
 
     until(is_signed, TIMEOUT, "a checkpoint has all events", 0.1)
-    return cluster.run("backup", undated(cluster.directory / name), *flags)
+    path = cluster.directory / name
+    return cluster.run("backup", path if "--keep" in flags else undated(path), *flags)
 
 
 @contextlib.contextmanager

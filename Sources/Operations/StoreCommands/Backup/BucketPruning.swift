@@ -5,7 +5,7 @@ import Records
 
 // Writers hold no lock on a bucket, so pruning takes these steps:
 // 1. The record of an expired backup goes, and then its pieces.
-// 2. The objects that no record names are written into a note.
+// 2. The files and pieces that belong to no record are written into a note.
 // 3. A run on the next day deletes those of them that are still unnamed, and the note.
 // A writer relies on no noted object, and checks its objects again after it has written its record.
 
@@ -52,9 +52,14 @@ struct BucketPruning {
                 && $0.name < oldestKept ?? Generations.name(at: now)
         }
         let places = backups.all.filter { expired.contains($0.generation) }.map(\.place) + broken
+        // After an interruption, only a note leads to a cluster that has lost its last record.
+        let ending = Set(places.map(\.cluster)).subtracting(kept.map(\.marker.clusterID))
+        for cluster in ending.sorted(by: { "\($0)" < "\($1)" }) { try writeNote([], of: cluster) }
         for place in places {
             try bucket.delete(place.doneKey)
             try bucket.delete(place.key)
+            let prefix = BucketBackup.piecesPrefix(cluster: place.cluster, name: place.name)
+            for piece in try bucket.list(prefix) { try bucket.delete(piece.key) }
         }
         // The note of a cluster whose last backup has gone is still to be carried out.
         let known = Set(backups.all.map(\.marker.clusterID) + backups.broken.map(\.cluster))
@@ -72,44 +77,42 @@ struct BucketPruning {
         let files = try BucketFiles(bucket, cluster: cluster)
         let backups = try BucketBackups(bucket)
         let places = Set(backups.all.map(\.place) + backups.broken)
-        for piece in pieces {
-            guard let place = BucketBackups.place(of: piece.key), !places.contains(place) else {
-                continue
-            }
-            try bucket.delete(piece.key)
-        }
-        // The keys go with a cluster's last backup, or they would outlast each change of the secret.
-        if !places.contains(where: { $0.cluster == cluster }) {
-            for object in try SavedKeys.list(in: bucket, of: cluster) {
-                try bucket.delete(object.key)
-            }
+        let orphans = pieces.map(\.key).filter { key in
+            BucketBackups.place(of: key).map(places.contains) == false
         }
         let digests = backups.all.filter { $0.marker.clusterID == cluster }
             .flatMap(\.files).flatMap(\.digests)
         let named = Set(digests.compactMap { files.object($0)?.key })
-        try delete(Set(files.objects.map(\.key)).subtracting(named), of: cluster)
+        try delete(Set(files.objects.map(\.key) + orphans).subtracting(named), of: cluster)
     }
 
     /// Deletes the objects that a due note has too, and notes those that are in no note.
     private func delete(_ unnamed: Set<String>, of cluster: Identifier) throws {
-        func key(after microseconds: Int) -> String {
-            UnnamedNote.prefix(of: cluster)
-                + Generations.name(at: now.advanced(byMicroseconds: microseconds))
+        let latest = noteKey(of: cluster, after: Self.graceMicroseconds)
+        let due = noteKey(of: cluster, after: -Self.graceMicroseconds)
+        let notes = try UnnamedNote.all(in: bucket, of: cluster)
+        // A note from a wrong clock would never be due, so its objects are noted anew.
+        let unnoted = unnamed.subtracting(notes.filter { $0.key <= latest }.flatMap(\.keys))
+        if !unnoted.isEmpty { try writeNote(unnoted.sorted(), of: cluster) }
+        for note in notes where note.key <= due || note.key > latest {
+            for key in note.keys where note.key <= due && unnamed.contains(key) {
+                try bucket.delete(key)
+            }
+            try bucket.delete(note.key)
         }
-        var unnoted = unnamed
-        for note in try UnnamedNote.all(in: bucket, of: cluster) {
-            // A note from a wrong clock would never be due, so its objects are noted anew.
-            let isVoid = note.key > key(after: Self.graceMicroseconds)
-            let isDue = note.key <= key(after: -Self.graceMicroseconds)
-            if !isVoid { unnoted.subtract(note.keys) }
-            for key in note.keys where isDue && unnamed.contains(key) { try bucket.delete(key) }
-            if isDue || isVoid { try bucket.delete(note.key) }
+    }
+
+    private func writeNote(_ keys: [String], of cluster: Identifier) throws {
+        let note: JSONObject = ["format": 1, "objects": keys]
+        for second in 0..<60 {
+            let key = noteKey(of: cluster, after: second * 1_000_000)
+            if try bucket.put(key, note.jsonLine) { return }
         }
-        guard !unnoted.isEmpty else { return }
-        let note: JSONObject = ["format": 1, "objects": unnoted.sorted()]
-        var second = 0
-        while second < 60, try !bucket.put(key(after: second * 1_000_000), note.jsonLine) {
-            second += 1
-        }
+        throw CommandFailure(.refused, "\(bucket.url) refuses each name for a note")
+    }
+
+    private func noteKey(of cluster: Identifier, after microseconds: Int) -> String {
+        UnnamedNote.prefix(of: cluster)
+            + Generations.name(at: now.advanced(byMicroseconds: microseconds))
     }
 }

@@ -36,9 +36,6 @@ package final class Bucket {
         self.url = connection.address.url
     }
 
-    /// The present on the store's clock, as far as its responses have shown it.
-    package var now: Timestamp { connection.now }
-
     /// Writes a new object, which the store has checked against its MD5 digest on return. Returns
     /// false if the key had an object, which stays as it is.
     package func put(_ key: String, _ bytes: [UInt8]) throws -> Bool {
