@@ -22,6 +22,14 @@ struct JSONScanner {
         return (value, scanner.children)
     }
 
+    /// The children of the value that begins at `offset` in valid JSON.
+    static func children(at offset: Int, in bytes: [UInt8]) -> [Child] {
+        var scanner = JSONScanner(bytes: bytes)
+        scanner.offset = offset
+        _ = scanner.value(depth: 0)
+        return scanner.children
+    }
+
     private var next: Unicode.Scalar { Unicode.Scalar(offset < bytes.count ? bytes[offset] : 0) }
 
     private mutating func value(depth: Int) -> Range<Int>? {

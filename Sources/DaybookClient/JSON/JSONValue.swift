@@ -92,9 +92,19 @@ public struct JSONValue: Sendable, CustomStringConvertible {
     }
 
     /// The member of this name, if the value is an object that has one.
-    public subscript(name: String) -> JSONValue? {
+    public subscript(name: String) -> JSONValue? { member(name).map { part($0.value) } }
+
+    /// The same as `self[name]?.array`, without a copy of the whole array, which may be a large page.
+    func elements(of name: String) -> [JSONValue]? {
+        guard let start = member(name)?.value.lowerBound, bytes[start] == UInt8(ascii: "[") else {
+            return nil
+        }
+        return JSONScanner.children(at: start, in: bytes).map { part($0.value) }
+    }
+
+    private func member(_ name: String) -> JSONScanner.Child? {
         let wanted = name.utf8
-        let child = children.last {
+        return children.last {
             // Only a name with escapes can be longer than its text.
             let length = $0.name.count - 2
             guard length >= wanted.count else { return false }
@@ -102,7 +112,6 @@ public struct JSONValue: Sendable, CustomStringConvertible {
             if length == wanted.count { return text.elementsEqual(wanted) && !text.contains(0x5C) }
             return text.contains(0x5C) && part($0.name).string == name
         }
-        return child.map { part($0.value) }
     }
 
     private func part(_ range: Range<Int>) -> JSONValue { JSONValue(valid: bytes[range]) }

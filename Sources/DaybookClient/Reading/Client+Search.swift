@@ -63,7 +63,9 @@ extension JSONValue {
     var mayLack: [String] { self["may_lack"]?.array?.compactMap(\.string) ?? [] }
 
     fileprivate func events() throws -> [RecordedEvent] {
-        guard let rows = self["results"]?.array else { throw DaybookError.unexpected("no results") }
+        guard let rows = elements(of: "results") else {
+            throw DaybookError.unexpected("no results")
+        }
         return rows.compactMap { RecordedEvent($0) }
     }
 }

@@ -116,7 +116,9 @@ private struct Subscription {
             let advice = "create it with --removals, or use another name"
             throw DaybookError(.refused, "subscription \(name) would keep erased events: \(advice)")
         }
-        guard let lines = body["events"]?.array else { throw DaybookError.unexpected("no events") }
+        guard let lines = body.elements(of: "events") else {
+            throw DaybookError.unexpected("no events")
+        }
         var cursor = Cursor(log: response.headers["daybook-log"] ?? "")
         let rows = try lines.compactMap { try cursor.advance(over: $0) }
         return Page(log: cursor.log, rows: rows, body: body)

@@ -36,7 +36,12 @@ final class Response {
         return body
     }
 
-    func json() async throws -> JSONValue { try Self.parse(try await body()) }
+    func json() async throws -> JSONValue {
+        var bytes = try await body()
+        // The parser would copy a large page to trim this line feed.
+        if bytes.last == 0x0A { bytes.removeLast() }
+        return try Self.parse(bytes)
+    }
 
     /// The JSON lines that have arrived since the last call, which may be none; nil at the end.
     func rows() async throws -> [JSONValue]? {
