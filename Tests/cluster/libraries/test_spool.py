@@ -131,7 +131,8 @@ def test_a_wrong_token_leaves_the_events_waiting(host, proxy, start_driver, spoo
 
 def test_waiting_events_go_with_any_token_of_their_application(host, proxy, start_driver, spool, language):
     stranger, rotated = (
-        host.run("token", "create", "--application", name).stdout.strip() for name in ("shop", "planox2")
+        host.run("token", "create", "--application", name).stdout.strip()
+        for name in ("planoorder", "planox2")
     )
     writer = start_driver(language, spool=str(spool))
     post_directly(writer, event("direct"))
@@ -149,8 +150,8 @@ def test_waiting_events_go_with_any_token_of_their_application(host, proxy, star
     assert {row["unique_id"]: row["application"] for row in host.replay() if "unique_id" in row} == {
         "direct": "planox2",
         "waiting": "planox2",
-        "shop-python": "shop",
-        "shop-swift": "shop",
+        "shop-python": "planoorder",
+        "shop-swift": "planoorder",
     }
 
 
