@@ -108,8 +108,16 @@ private func grant(_ isGranted: Bool, to holder: UInt64) -> ClusterReply.Outcome
     @Test func `the entries after any index are the log's, and end with the committed ones`() throws
     {
         var node = try ScriptedNode.withArchive()
+        // The first segments are then read from the archive, and the last from their places in memory.
+        for number in 61...200 {
+            try node.submit(UInt64(number), [.init(id: "e\(number)", note: number)])
+            node.turn()
+            try node.write()
+            node.acknowledge()
+        }
+        try node.settle()
         let committed = node.replica.ledger.applied
-        try node.submit(100, [.init(id: "open", note: 1)])
+        try node.submit(201, [.init(id: "open", note: 1)])
         node.turn()
         try node.write()
         let catalogue = node.replica.catalogue
