@@ -246,10 +246,15 @@ def test_restore_counts_the_events_that_no_checkpoint_covers():
     with Sandbox() as box:
         site = Site(box)
         with box.start("serve", "--data", site.data, *SERVE_FLAGS, "--checkpoint-every-s", "3600"):
-            with site.follower():
-                site.until_copied()
-                site.until_copied(site.post(3))
-        signed = int(site.head(site.pieces()[-1]).get("checkpoint", "\n0").split("\n")[1])
+            # The only checkpoint of this hour can cover the posts of one round.
+            for _ in range(2):
+                with site.follower():
+                    site.until_copied()
+                    site.until_copied(site.post(3))
+                head = site.head(site.pieces()[-1])
+                signed = int(head.get("checkpoint", "\n0").split("\n")[1])
+                if head["next_sequence"] - signed >= 3:
+                    break
         made = site.restore("--json").expect(0).json
         assert made["unsigned_events"] == made["parent_size"] - signed >= 3
         site.restore().expect(0, f"no signed checkpoint covers the last {made['unsigned_events']} events")
