@@ -97,6 +97,14 @@ struct RestoreAdviceTests {
         #expect(KnownCopies(asker, replies: replies(to: asker, others)) == nil)
     }
 
+    @Test func `a survivor of another release is listed as unknown`() {
+        let asker = host(1, .empty, [copy(.directory, through: 15)])
+        let others = [host(2), host(3, .store(old), nil, release: "0.7.0")]
+        let text = KnownCopies(asker, replies: replies(to: asker, others))?.advice ?? ""
+        #expect(text.contains("ends at sequence 15; db3 runs release 0.7.0"))
+        #expect(text.contains("may be the newest"))
+    }
+
     @Test func `a host of another release gets no report`() {
         let asker = host(1, release: "0.7.0")
         let message = replies(to: asker, [host(2)])["db2"]?.message

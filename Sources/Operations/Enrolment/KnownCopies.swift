@@ -55,10 +55,14 @@ package struct KnownCopies {
 
     /// nil while a host that answers reports no copies, because its cluster may have a leader.
     package init?(_ host: EnrolmentHost, replies: [String: EnrolmentReply]) {
+        let volumes = replies.values.compactMap(\.message?.volume) + [host.volume]
+        let isMajorityLost = volumes.count(where: \.isVacant) > host.hosts.count / 2
         for name in host.hosts.contains(host.name) ? host.hosts : host.hosts + [host.name] {
             switch replies[name] {
             case .silent(let reason), .mismatched(let reason):
                 unknownHosts.append("\(name) \(reason)")
+            case .answered(let message) where message.release != host.release && isMajorityLost:
+                unknownHosts.append("\(name) runs release \(message.release), and lists no copies")
             default:
                 guard let report = name == host.name ? host.report : replies[name]?.message?.report
                 else { return nil }

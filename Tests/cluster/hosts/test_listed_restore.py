@@ -53,7 +53,12 @@ def test_a_restore_beside_running_hosts_takes_no_events(hosts):
     hosts.run(1, "backup", hosts.backups(1))
     assert "stop Daybook first" in restore(hosts, 1, hosts.backups(1), code=None).stderr
     hosts.kill(1)
+    assert "another directory" in restore(hosts, 1, hosts.backups(1), "--rehearsal", code=2).stderr
     restore(hosts, 1, hosts.backups(1))
+    # A start without the list does not end the founding.
+    hosts.start(1, DAYBOOK_CLUSTER_HOSTS=None)
+    until(lambda: hosts.status(1).get("serves"), SECONDS, "the single server runs")
+    hosts.kill(1)
     hosts.start(1)
     hosts.until_unready(1, f"still has the old store: {name(2)}, {name(3)}")
     assert hosts.is_closed(1)

@@ -35,6 +35,11 @@ struct HostAdmission: Sendable {
         throws
     {
         let file = try GenesisFile(reading: "\(root)/\(StoredFile.genesisName)")
+        guard !file.isRehearsal else {
+            throw UsageError(
+                "\(root) is a rehearsal, which is a single server: start it without --cluster-hosts, "
+                    + "or give this host an empty volume")
+        }
         (self.list, self.root, self.node, self.local) = (list, root, node, local)
         (cluster, foundedAt, self.survey) = (
             file.genesis.clusterID, file.entry.header.timestamp, survey

@@ -15,7 +15,7 @@ enum ListedRestore {
     /// A restore into the host's data directory gets its member. Without `--data` it also replaces the
     /// store, and keeps the tokens unless a terminal can be asked.
     static func completing(_ arguments: Arguments) throws -> Arguments {
-        guard !arguments.isSet("rehearsal"), arguments.value("genesis") == nil,
+        guard arguments.value("genesis") == nil,
             arguments.value("members") == nil, Installation.local.hasHostList,
             let data = arguments.value("data")
         else { return arguments }
@@ -26,6 +26,11 @@ enum ListedRestore {
             let root = settings.value("data"), root == data || Links.areSame(root, data),
             let list = try HostList(settings)
         else { return arguments }
+        guard !arguments.isSet("rehearsal") else {
+            throw UsageError(
+                "\(data) belongs to a host of the cluster, and a rehearsal is a single server: give "
+                    + "--data another directory")
+        }
         let completed = arguments.setting("members", to: list.soleMember)
         guard !isGiven else { return completed }
         let replacing = completed.setting("replace", to: "true")

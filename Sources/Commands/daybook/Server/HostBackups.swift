@@ -24,9 +24,11 @@ struct HostBackups: Sendable {
     let places: [String]
 
     /// The directory of the package's timer.
-    static var timerDirectory: String {
+    static var timerDirectory: String { timerVariables["BACKUP_DIRECTORY"] ?? standardDirectory }
+
+    private static var timerVariables: [String: String] {
         let file = try? SmallFile.read("\(HostFiles.directory)/backup.conf", limit: settingsLimit)
-        return ServiceSettings.variables(in: file ?? [])["BACKUP_DIRECTORY"] ?? standardDirectory
+        return ServiceSettings.variables(in: file ?? [])
     }
 
     init(root: String, _ arguments: Arguments) {
@@ -49,7 +51,7 @@ struct HostBackups: Sendable {
 
     /// The name of a place in messages. A bucket's URL as it was given may hold a password.
     static func title(of place: String) -> String {
-        Bucket.isURL(place) ? (try? Bucket(place).url) ?? "the bucket" : place
+        Bucket.isURL(place) ? (try? bucket(at: place).url) ?? "the bucket" : place
     }
 
     /// The backup that `restore` would take from a place, with its pieces; nil only if the place was read,
@@ -70,8 +72,14 @@ struct HostBackups: Sendable {
         return copy
     }
 
+    /// The credentials of the timer's bucket are among its settings, which the server's unit does not load.
+    private static func bucket(at url: String) throws -> Bucket {
+        let timer = timerVariables
+        return try Bucket(url, variables: timer["BACKUP_DIRECTORY"] == url ? timer : [:])
+    }
+
     private static func inBucket(_ url: String) throws -> FoundBackup? {
-        let backups = try BucketBackups(url)
+        let backups = try BucketBackups(bucket(at: url))
         guard !backups.isEmpty else { return nil }
         let chosen = try backups.chosen()
         return (chosen.marker, try backups.end(of: chosen))

@@ -67,10 +67,6 @@ struct ServeCommand {
             guard Installation.local.isContainer, flags.plainHTTP == .refused else { return }
             try PlainHTTP.mark(directory)
         }
-        // A restored server without a list takes events alone. A mark that stays only delays its growth.
-        if listed == nil {
-            try? SmallFile.removeDurably("\(directory)/\(StoredFile.newClusterName)")
-        }
         certificates = HostCertificates(data: directory)
         renewal = try CertificateRenewal(
             certificates, names: certifiedNames, node: isMember ? store.node : nil,

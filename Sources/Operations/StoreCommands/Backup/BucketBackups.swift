@@ -39,7 +39,7 @@ package struct BucketBackups {
         try self.init(Bucket(String(whole.url.dropLast(last.count + 1))), named: last)
     }
 
-    init(_ bucket: Bucket, named: String? = nil) throws {
+    package init(_ bucket: Bucket, named: String? = nil) throws {
         let objects = try bucket.list("backups/")
         let sizes = Dictionary(objects.map { ($0.key, $0.byteCount) }) { first, _ in first }
         let places = Set(objects.compactMap { Self.place(of: $0.key) }).sorted { $0.key < $1.key }

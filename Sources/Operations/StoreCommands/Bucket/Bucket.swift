@@ -31,8 +31,9 @@ package final class Bucket {
     package static func isURL(_ text: String) -> Bool { text.hasPrefix(BucketAddress.scheme) }
 
     /// Checks the URL and the variables, and sends nothing.
-    package init(_ url: String) throws {
-        connection = try BucketConnection(url)
+    /// `variables` take precedence over those of the process.
+    package init(_ url: String, variables: [String: String] = [:]) throws {
+        connection = try BucketConnection(url, variables: variables)
         self.url = connection.address.url
     }
 

@@ -44,8 +44,9 @@ final class BucketConnection {
     /// How far the store's clock is ahead of this host's.
     private var aheadMicroseconds: Int = 0
 
-    init(_ url: String) throws(CommandFailure) {
-        let variable = { (name: String) in Environment.value(name).flatMap { $0.isEmpty ? nil : $0 }
+    init(_ url: String, variables: [String: String]) throws(CommandFailure) {
+        let variable = { (name: String) in
+            (variables[name] ?? Environment.value(name)).flatMap { $0.isEmpty ? nil : $0 }
         }
         do throws(BucketSettingError) {
             address = try BucketAddress(url, variable: variable)
