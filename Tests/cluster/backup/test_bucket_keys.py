@@ -48,6 +48,7 @@ class TestBackupsByHand:
         server.run("target", "create", "chat", "--kind", "json", input="https://chat.example.com/hook")
         done = back_up(server, bucket, {})
         assert "set DAYBOOK_BACKUP_SECRET" in done.stderr and "not in the backup: the key" in done.stdout
+        assert "this process uploads no keys" in done.stderr
         assert bucket.keys("keys/") == []
         assert "has no keys and settings" in run(bucket, {}, "doctor", code=1)
         assert "has no keys and settings" in run(bucket, {}, "verify")

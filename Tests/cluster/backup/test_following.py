@@ -169,7 +169,13 @@ class TestDirectory:
         end = site.head(before)["next_sequence"]
         for content in (None, site.read(piece)[:-1] + b"x"):
             with site.changed(piece, content):
-                site.box.run("verify", site.destination).expect(1, "piece")
+                said = site.box.run("verify", site.destination).expect(1, "piece").output
+                assert f"daybook backup {site.destination}" in said and ".daybook-unpacked" not in said
+                if content is None:
+                    site.box.run("doctor", site.destination, "--to", "none").expect(1, "piece")
+                said = " ".join(site.restore("--drop-damaged").expect(0).output.split())
+                assert "even intact ones" in said and "All intact events" not in said
+                assert ".daybook-unpacked" not in said
                 site.restore().expect(1, "is missing or damaged")
                 for consent in (("--drop-damaged",), ("--until", str(end))):
                     assert site.restore("--json", *consent).expect(0).json["parent_size"] == end
@@ -286,6 +292,11 @@ def test_a_broken_chain_leads_to_a_new_backup(local):
     local.write(local.pieces()[0], None)
     with local.follower():
         until(lambda: len(local.backups()) == 2, SECONDS, "there is a new backup", 0.1)
+        for _ in range(2):
+            local.until_copied(local.post())
+        local.until_signed()
+        local.write(next(piece for piece in local.pieces() if local.backups()[-1] in piece), None)
+        until(lambda: len(local.backups()) == 3, SECONDS, "the idle writer notices the gap", 0.1)
         local.until_copied(local.post())
     assert local.restored_ids() == local.posted
 

@@ -113,7 +113,9 @@ def test_after_until_the_printed_command_leaves_the_events_out(server):
     cut = post(server, "forged")["sequence"]
     back_up(server)
     server.run("token", "delete", "leaked")
-    server.run(*replace(server, "--until", str(cut))[1])
+    said, command = replace(server, "--until", str(cut))
+    assert "without the events, start Daybook" in said and "To get them back" not in said
+    server.run(*command)
     assert current(server).keys() == {"good"}
     assert server.ask("GET", "/v1/self", token=leaked).status == 401
 

@@ -46,7 +46,7 @@ struct RecoverySources {
                     throw CommandFailure(.local, "a file cannot be read: \(advice)")
                 }
                 Warnings.print(
-                    "warning: \(store.path) cannot be read, so its events are not recovered, and events that it has erased may return: \(advice)"
+                    "warning: \(store.name) cannot be read, so its events are not recovered, and events that it has erased may return: \(advice)"
                 )
                 if isRecovered { unreadableCount += 1 }
                 continue

@@ -26,7 +26,7 @@ struct RestoreChecklist {
         self.oldStores = oldStores
         copyEnd = source.copyEnd?.text(after: restored) ?? ""
         repeated = source.later.removals.summary
-        addDamage(of: restored)
+        addDamage(of: restored, lacksPiece: source.copyEnd?.isBroken == true)
         add(source.later, after: restored)
         guard !isRehearsal else {
             items.append(ClusterExamination.rehearsalWarning)
@@ -57,9 +57,13 @@ struct RestoreChecklist {
 
     private var canRecover: Bool { !oldStores.command.isEmpty }
 
-    private mutating func addDamage(of restored: Restored) {
+    private mutating func addDamage(of restored: Restored, lacksPiece: Bool) {
         let loss = restored.parent.loss
-        if !loss.isEmpty { items.append("\(loss.summary). All intact events were kept.") }
+        let rest =
+            lacksPiece
+            ? "Any later pieces were given up too, even intact ones."
+            : "All intact events were kept."
+        if !loss.isEmpty { items.append("\(loss.summary). \(rest)") }
         let ranges = loss.gaps.map(\.sequences).filter { !$0.isEmpty }
         if !ranges.isEmpty {
             let shown = ranges.prefix(Self.shownGaps).map {

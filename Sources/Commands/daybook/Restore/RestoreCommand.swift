@@ -117,9 +117,9 @@ enum RestoreCommand {
                 : OldStores(
                     beside: try? StoreDirectory(root), in: root, backups: source.otherBackups,
                     named: source.later.named,
-                    flags: (restored.parent.droppedEvents > 0 ? " --without-events" : "")
-                        + (arguments.value("genesis") == nil
-                            ? " --token-file \(ShellWord.quoted(token))" : "")))
+                    omitsEvents: restored.parent.droppedEvents > 0,
+                    flags: (arguments.value("genesis") == nil
+                        ? " --token-file \(ShellWord.quoted(token))" : "")))
         if arguments.isSet("json") {
             StandardStream.output.write(
                 json(restored, genesis, checklist, from: source, aside: aside))

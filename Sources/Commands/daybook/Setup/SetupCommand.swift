@@ -161,7 +161,7 @@ enum SetupCommand {
         let oldStores = OldStores(
             beside: try? StoreDirectory(path), in: Installation.local.dataDirectory,
             backups: source.otherBackups, named: source.later.named,
-            flags: " --token-file ADMIN-TOKEN")
+            omitsEvents: restored.parent.droppedEvents > 0, flags: " --token-file ADMIN-TOKEN")
         try RestoredArchive.pack(in: directory)
         return (restored, oldStores)
     }

@@ -127,7 +127,7 @@ struct BucketDownload {
         guard total > 0, byteCount > 0, free < needed else { return }
         throw CommandFailure(
             .local,
-            "No space left to download from \(bucket.url) into \(root): that needs "
+            "No space left to download from \(bucket.url) into \(ScratchDirectory.place(of: root)): that needs "
                 + "\(ByteText.text(Int(clamping: needed))) free, and the disk has "
                 + "\(ByteText.text(Int(clamping: free))). Free more there"
                 + (reservedBytes == 0 ? "" : ", or name another directory in TMPDIR"))

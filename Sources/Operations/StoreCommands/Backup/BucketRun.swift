@@ -27,7 +27,9 @@ extension BackupRun {
         // The keys go first, so that no backup is without them. Their failure must not cost the backup.
         let keys = KeySaver(bucket)
         let saving = Swift.Result { try keys.save(cluster: log.archive.clusterID) }
-        if keys.hasTargetKey { result.needsTargetKey = false }
+        if result.needsTargetKey, keys.hasTargetKey(of: log.archive.clusterID) {
+            result.needsTargetKey = false
+        }
         var upload = try BucketUpload(path, result.marker, to: backups, readsAll: readsAll)
         result.generation = try upload.run().name
         result.objects = upload.counts

@@ -39,6 +39,11 @@ final class ScratchDirectory {
         self.lock = lock
     }
 
+    /// The directory in which the one with this `path` was made. Messages name it, because it lasts.
+    static func place(of path: String) -> String {
+        SmallFile.parent(of: SmallFile.parent(of: path))
+    }
+
     func remove() { Self.remove(root) }
 
     private static func remove(_ root: String) {

@@ -70,7 +70,9 @@ struct BackupExamination {
 
     /// A full disk may not even take the note of a failure.
     private var roomWarnings: [String] {
-        guard let room = try? DirectoryDisk(path: path, isReadOnly: true).room(), room.total > 0,
+        // For a bucket, `path` is only a temporary directory.
+        guard path == name, let room = try? DirectoryDisk(path: path, isReadOnly: true).room(),
+            room.total > 0,
             room.free < BackupRoom.smallFileBytes
         else { return [] }
         return ["The disk of \(path) is full, so it has no room for another backup."]

@@ -33,6 +33,8 @@ enum BucketExamination {
                         + "the command uploads what is damaged again.",
                     command: "daybook backup \(ShellWord.quoted(bucket.url)) --verify"))
         }
+        report.findings += try BucketPieces(bucket: bucket)
+            .gaps(after: newest.generation, in: bucket.url)
         report.warnings += backups.broken.map {
             "\(bucket.url)/\($0.key), the record of a backup, is missing or damaged."
         }

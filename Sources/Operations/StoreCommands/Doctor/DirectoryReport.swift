@@ -29,6 +29,11 @@ enum DirectoryReport {
             report.add(
                 BackupExamination(path)?.diagnosis(now: .now, depth: depth)
                     ?? DoctorReport(lookedAt: ["\(path): a backup; \(depth)"]))
+            if inspection.files?.validation == nil, let newest = Generations.list(path).last {
+                do {
+                    report.findings += try DirectoryPieces(path: path).gaps(after: newest, in: path)
+                } catch { throw CommandFailure(.local, "\(error)") }
+            }
             return report
         }
         let type: FileSystemType

@@ -13,7 +13,8 @@ package struct CopyEnd {
     /// False for a backup that nobody has followed, as far as that can be known.
     package let isWorthTelling: Bool
     private let pieceCount: Int
-    private let isBroken: Bool
+    /// Whether a piece is missing or damaged, so that those after it cannot be used.
+    package let isBroken: Bool
     /// The result of `OpenedBackup.validate`.
     package var signedSize: UInt64 = 0
 

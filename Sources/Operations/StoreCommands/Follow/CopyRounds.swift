@@ -30,11 +30,15 @@ struct CopyState: Sendable {
 final class CopyRounds {
     /// The pause before a backup is repeated doubles from 3 intervals up to this many: an hour by default.
     private static let longestPause: UInt64 = 360
+    /// The destination is read anew after this many intervals, because a piece may have vanished.
+    private static let rereadIntervals: UInt64 = 30
 
     private let settings: FollowCommand.Settings
     private let state: Locked<CopyState>
     /// nil until the destination was read, and after a failure.
     private var writer: PieceWriter?
+    /// When `writer` has to be made anew, on the monotonic clock.
+    private var rereadAt: UInt64 = 0
     private var child: BoundProcess?
     private var hasChildFailed: Bool = false
     private var pauseIntervals: UInt64 = 0
@@ -101,6 +105,11 @@ final class CopyRounds {
     }
 
     private func round(_ present: CopyState) throws {
+        let now = Clock.monotonicNanoseconds()
+        if now >= rereadAt, !present.isStopping { self.writer = nil }
+        if self.writer == nil {
+            rereadAt = now + Self.rereadIntervals * settings.intervalNanoseconds
+        }
         var writer = try self.writer ?? PieceWriter(settings.openStore(), cluster: settings.cluster)
         // A piece that fails must not keep the night's backup from being made.
         let copying = Result { if present.role == .writer { try copy(with: &writer, present) } }

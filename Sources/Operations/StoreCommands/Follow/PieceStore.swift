@@ -1,3 +1,4 @@
+import Bytes
 import CommandLine
 import Diagnosis
 import Linux
@@ -36,6 +37,18 @@ extension PieceStore {
             (best, end) = (backup, last.lastIndex)
         }
         return best
+    }
+
+    /// The finding for a piece that is missing before the backup's last one. Only names are read.
+    func gaps(after backup: Generation, in destination: String) throws -> [Finding] {
+        guard try !PieceName.chain(among: pieces(of: backup, after: 0)).isWhole else { return [] }
+        let finding = Finding(
+            name: "backup-damaged",
+            problem: "A piece of \(destination)/\(backup.name) is missing.",
+            meaning: "The events from that piece on cannot be restored. While the server runs, "
+                + "the command makes a new backup that has them.",
+            command: "daybook backup \(ShellWord.quoted(destination))")
+        return [finding]
     }
 
     /// Those of `expired` that can go once the backup with `marker` is stored. The others have pieces

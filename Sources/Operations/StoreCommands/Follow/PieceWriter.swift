@@ -8,7 +8,7 @@ import SegmentLog
 import Transparency
 
 // 1. The destination is the only state. The writer finds the newest backup and the end of its chain,
-//    and looks again after each failure.
+//    and looks again after each failure and at regular times.
 // 2. It asks for the entries after that end, and writes them as one piece if they have an event or a
 //    checkpoint. Other entries wait for the next piece, so reports on the copy cause none.
 // 3. A piece counts as copied only if no backup was added or removed by the time it was written. A

@@ -378,10 +378,14 @@ struct DamageAdvice {
 
     private func forBackup(_ reports: [FileReport]) -> StoreProblem {
         let parent = SmallFile.parent(of: directory.disk.path)
-        let renewal =
+        var cure = "copy the damaged files again"
+        var renewal =
             Generations.newest(in: parent) == nil
             ? "\(directory.origin == nil ? ShellWord.quoted(directory.path) : "BACKUP") --verify"
             : "\(ShellWord.quoted(parent)) --keep \(Generations.list(parent).count + 1)"
+        if let url = directory.origin, Bucket.isURL(url), let slash = url.lastIndex(of: "/") {
+            (cure, renewal) = ("make a new backup", ShellWord.quoted(String(url[..<slash])))
+        }
         let restore = (isEdited ? nil : loss).map {
             "\($0.text) \(backupSearch.map { $0 + " " } ?? "")If the server is lost, restore with "
                 + "`\(Self.replacement(of: "DIR", from: directory.name))\($0.flag)`."
@@ -389,7 +393,7 @@ struct DamageAdvice {
         return StoreProblem(
             .failure, describe(reports),
             meaning: (restore ?? "If the server is lost, restore another backup.")
-                + " If it runs, copy the damaged files again.", command: "daybook backup \(renewal)"
+                + " If it runs, \(cure).", command: "daybook backup \(renewal)"
         )
     }
 }

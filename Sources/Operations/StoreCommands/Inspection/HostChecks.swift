@@ -29,7 +29,7 @@ struct HostChecks {
                 let path = "\(folder)/\(name)"
                 switch StoredFile(named: name) {
                 case nil where name == StoredFile.stagingFolder, .setAside: addSetAside(path)
-                case nil: unknown.append(path)
+                case nil: unknown.append("\(directory.origin ?? folder)/\(name)")
                 case .adminToken, .signingKeyCopy, .targetKey: break
                 default: needed.append(path)
                 }

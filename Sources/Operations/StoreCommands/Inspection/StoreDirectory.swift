@@ -169,7 +169,8 @@ package struct StoreDirectory {
 
     /// A failure of the disk as the command's end.
     package func failure(_ error: DiskError) -> CommandFailure {
-        .local(SystemError(call: "\(error.operation) \(file(error.file))", code: error.code))
+        let path = "\(origin ?? disk.path)/\(error.file)"
+        return .local(SystemError(call: "\(error.operation) \(path)", code: error.code))
     }
 }
 

@@ -10,6 +10,8 @@ package struct OldStores {
     package private(set) var summaries: [DifferenceSummary] = []
     /// The command that recovers all of them; empty if none has anything to recover.
     package private(set) var command: String = ""
+    /// Whether `command` leaves the events out, as it does after `--until`.
+    private var omitsEvents: Bool = false
 
     package init() {}
 
@@ -26,8 +28,9 @@ package struct OldStores {
     /// Compares `store` with those that are set aside in `root`, and with `backups` and `named`. `flags` end the command.
     package init(
         beside store: StoreDirectory?, in root: String, backups: [StoreDirectory],
-        named: [StoreDirectory], flags: String
+        named: [StoreDirectory], omitsEvents: Bool, flags: String
     ) {
+        self.omitsEvents = omitsEvents
         let elsewhere = backups + named
         let stores = Self.list(in: root).reversed() + elsewhere
         guard !stores.isEmpty else { return }
@@ -59,12 +62,18 @@ package struct OldStores {
             }
         }
         guard summaries.contains(where: \.hasRecoverable) else { return }
-        command = "daybook recover " + words.map(ShellWord.quoted).joined(separator: " ") + flags
+        command =
+            "daybook recover " + words.map(ShellWord.quoted).joined(separator: " ")
+            + (omitsEvents ? " --without-events" : "") + flags
     }
 
     package var text: String {
-        summaries.map { "\n" + $0.text }.joined()
+        let aim =
+            omitsEvents
+            ? "To repeat only the erasures, holds and revocations, without the events"
+            : "To get them back"
+        return summaries.map { "\n" + $0.text }.joined()
             + (command.isEmpty
-                ? "" : "\nTo get them back, start Daybook and run:\n  \(Printable.text(command))\n")
+                ? "" : "\n\(aim), start Daybook and run:\n  \(Printable.text(command))\n")
     }
 }

@@ -16,8 +16,12 @@ final class KeySaver {
 
     init(_ bucket: Bucket) { self.bucket = bucket }
 
-    /// Whether the bucket was found to have this host's key for stored secrets.
-    var hasTargetKey: Bool { saved?.bundle.files[KeyBundle.targetKey] != nil }
+    /// Whether the key for stored secrets is in the bucket. A process that has saved nothing relies
+    /// on the keys that a server has saved there.
+    func hasTargetKey(of cluster: Identifier) -> Bool {
+        if let saved { return saved.bundle.files[KeyBundle.targetKey] != nil }
+        return (try? SavedKeys.list(in: bucket, of: cluster))?.isEmpty == false
+    }
 
     /// Saves each change for as long as the process runs. It has a thread of its own, so that it
     /// delays no piece, and a host that is not the writer saves its settings too.
@@ -102,6 +106,7 @@ final class KeySaver {
 
     private func warn(_ text: String) {
         warnings.printOnce(
-            "the keys and settings are not uploaded to \(bucket.url): \(text)")
+            "this process uploads no keys and settings to \(bucket.url), and any that are there stay: \(text)"
+        )
     }
 }
