@@ -18,8 +18,8 @@ export function tasks({ findings, warnings = [], nodes }) {
 
 /** @param {string} text whose first sentence states the problem */
 function warningTask(text) {
-  const [problem, ...meaning] = text.split(/(?<=\.) (?=[A-Z`])/);
-  return { problem, meaning: meaning.join(" ") };
+  const end = text.search(/\. [A-Z`]/) + 1 || text.length;
+  return { problem: text.slice(0, end), meaning: text.slice(end + 1) };
 }
 
 /**
