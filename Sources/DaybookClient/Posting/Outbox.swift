@@ -23,6 +23,8 @@ final class Outbox: Sendable {
     /// The ids of the tokens whose files are another application's.
     private let foreign: Mutex<Set<String>> = .init([])
     private let hasPosted: Atomic<Bool> = .init(false)
+    /// The token's application, once it is known.
+    private let ownApplication: Mutex<String?> = .init(nil)
 
     init(_ spool: Spool) { self.spool = spool }
 
@@ -39,7 +41,9 @@ final class Outbox: Sendable {
                 beginPause(after: error, gateways)
             }
         }
-        try await spool.perform { try $0.append(batch.body) }
+        let answered = hasPosted.load(ordering: .relaxed)
+        let own = ownApplication.withLock { $0 }
+        try await spool.perform { try $0.append(batch.body, answered: answered, application: own) }
         // The events are safe now, so a cancellation must not hide their receipts.
         _ = try? await sendWaitingUnlessPaused(to: gateways)
         return batch.ids.map { .success(Receipt(id: $0, data: nil)) }
@@ -124,13 +128,17 @@ final class Outbox: Sendable {
 
     /// The token's application, which the cluster is asked for unless the spool has it.
     private func application(at gateways: Gateways, timeout: Duration) async throws -> String {
-        if let own = try await spool.perform({ try $0.applications()[$0.tokenID] }) { return own }
+        if let own = try await spool.perform({ try $0.applications()[$0.tokenID] }) {
+            ownApplication.withLock { $0 = own }
+            return own
+        }
         var request = Request(["v1", "self"])
         request.hurry(for: timeout)
         let own = try await gateways.call(request, for: timeout) { response in
             try await response.check()
             return try await response.json()["application"]?.string ?? ""
         }
+        ownApplication.withLock { $0 = own }
         _ = try await spool.perform { try $0.applications(storing: own) }
         return own
     }
@@ -142,6 +150,8 @@ final class Outbox: Sendable {
         // The events are recorded, so a failure to note that in the spool must not hide their receipts.
         if !hasPosted.exchange(true, ordering: .relaxed) {
             try? await spool.perform { try $0.bind() }
+        }
+        if ownApplication.withLock({ $0 == nil }) {
             _ = try? await application(at: gateways, timeout: .zero)
         }
         return results
@@ -157,7 +167,11 @@ final class Outbox: Sendable {
         }
         var results: ArraySlice<Result<Receipt, DaybookError>> = []
         for batch in batches where !batch.lines.isEmpty {
-            results += try await send(batch, to: gateways, timeout: timeout)
+            do {
+                results += try await send(batch, to: gateways, timeout: timeout)
+            } catch let error as DaybookError {
+                throw error.prefixed("the first waiting file is \(files[0].name)")
+            }
         }
         for (file, lines) in zip(files, contents) {
             var refusals: [(line: [UInt8], error: DaybookError)] = []

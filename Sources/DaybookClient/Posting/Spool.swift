@@ -77,9 +77,10 @@ struct Spool: Sendable {
     /// Notes that Daybook has answered. Until then, other URLs may replace this client's.
     func bind() throws { try whileWriting(answered: true) { _, _ in } }
 
-    /// Returns when the file is durable.
-    func append(_ body: [UInt8]) throws {
-        try whileWriting { files, _ in
+    /// Returns when the file is durable. It first notes what this client knows, because another
+    /// client may have claimed the folder while it was empty.
+    func append(_ body: [UInt8], answered: Bool, application: String?) throws {
+        try whileWriting(storing: application, answered: answered) { files, _ in
             let bytes = files.reduce(body.count) { $0 + $1.bytes }
             guard files.count < Self.fileLimit, bytes <= byteLimit else {
                 let limits = "\(byteLimit) bytes and \(Self.fileLimit) files"

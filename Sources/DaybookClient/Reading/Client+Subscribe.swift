@@ -73,8 +73,8 @@ private struct Subscription {
         var rows: [Row]?
         var body: JSONValue = [:]
 
-        var hasRestart: Bool {
-            (rows ?? []).contains { if case .restart = $0 { true } else { false } }
+        var restart: Row? {
+            rows?.first { if case .restart = $0 { true } else { false } }
         }
     }
 
@@ -159,7 +159,14 @@ private struct Subscription {
         let outdated: [String?] = ["subscription-reset", "other-log", "no-such-subscription"]
         do {
             let next = try await send(request)["next_sequence"]?.int
-            if page.hasRestart, next != 0 {
+            if let restart = page.restart, next != 0 {
+                // The cursor's `seen` is the sequence after the restart row.
+                guard let next, try next >= Cursor(parsing: restart.cursor).seen else {
+                    throw DaybookError(
+                        .refused,
+                        "subscription \(name) cannot begin again at 0 before `daybook upgrade finish`. "
+                            + "Finish the upgrade, and subscribe again")
+                }
                 throw DaybookError(
                     .refused,
                     "an older leader let subscription \(name) pass a restart, so the copy is incomplete. "

@@ -123,6 +123,7 @@ def test_a_wrong_token_leaves_the_events_waiting(host, proxy, start_driver, spoo
     assert f"wait in {spool}" in wrong.reports[0]
     files = waiting(spool)
     error = wrong.refusal("flush")
+    assert files[0].name in error.text
     assert error.status == "invalid-token" and token not in error.text + "".join(wrong.reports)
     assert waiting(spool) == files and not list(spool.glob("refused/*"))
     start_driver(language, spool=str(spool)).call("flush")
@@ -134,8 +135,12 @@ def test_waiting_events_go_with_any_token_of_their_application(host, proxy, star
         host.run("token", "create", "--application", name).stdout.strip()
         for name in ("planoorder", "planox2")
     )
+    direct = event("direct")
     writer = start_driver(language, spool=str(spool))
-    post_directly(writer, event("direct"))
+    # The first request for the token's application fails, so a later post repeats it.
+    proxy.once(Fault.FORBID, "/v1/self")
+    for _ in range(2):
+        post_directly(writer, direct)
     fill(proxy, writer, event("waiting"))
     files = waiting(spool)
     for each in LANGUAGES:
@@ -177,6 +182,8 @@ def test_a_proxys_own_refusal_is_an_outage(host, proxy, start_driver, spool, lan
 def test_waiting_events_go_to_no_other_destination(host, proxy, start_driver, spool, language):
     writer = start_driver(language, spool=str(spool))
     post_directly(writer, event("direct"))
+    # A client of another address claims the folder while it is empty.
+    start_driver(language, spool=str(spool), urls=[host.url]).call("flush")
     fill(proxy, writer, event("first"))
     driver = start_driver(other(language))
     with pytest.raises(LibraryError) as raised:

@@ -9,9 +9,12 @@ struct SubscriptionPage {
 
     /// The rows as NDJSON.
     private(set) var lines: [UInt8] = []
-    private(set) var hasRestart: Bool = false
+    /// The sequence of the first `restart` row.
+    private(set) var restartSequence: UInt64?
     /// The page without its rows.
     let summary: JSONAnswer
+
+    var hasRestart: Bool { restartSequence != nil }
 
     init(_ body: [UInt8]) throws(CommandFailure) {
         let bytes = body.span
@@ -24,7 +27,10 @@ struct SubscriptionPage {
             let end = bytes.lineFeed(from: start, end: bytes.count)
             let row = bytes.extracting(
                 start..<(bytes[end - 1] == UInt8(ascii: ",") ? end - 1 : end))
-            if RemovalRow.kind(ofRow: row) == .restart { hasRestart = true }
+            if RemovalRow.kind(ofRow: row) == .restart, restartSequence == nil {
+                let restart = try JSONAnswer(Array(body[start..<start + row.count]))
+                restartSequence = UInt64(restart.text("sequence", restart.document.root)) ?? 0
+            }
             lines.append(row)
             lines.append(0x0A)
             start = end + 1

@@ -29,6 +29,7 @@ struct SubscriptionReplay: ~Copyable {
         "this token's application has no subscription of that name: use the token that created it")
 
     private let client: HTTPClient
+    private let name: String
     private let path: String
     private let follows: Bool
     /// While it is held, no other process of this host uses `lease`.
@@ -65,6 +66,7 @@ struct SubscriptionReplay: ~Copyable {
         self.lock = consume lock
         self.client = client
         self.output = output
+        self.name = name
         path = "/v1/subscriptions/\(PercentEncoding.encode(name))"
         follows = arguments.isSet("follow")
     }
@@ -115,11 +117,17 @@ struct SubscriptionReplay: ~Copyable {
                 let request = IdempotentRequest.post("\(path)/acknowledge", Array(body.utf8))
                 guard let response = try send(request, waitsForLease: false) else { continue }
                 acknowledged = body
-                guard page.hasRestart else { break }
+                guard let restart = page.restartSequence else { break }
                 let moved = try JSONAnswer(response)
-                if moved.text("next_sequence", moved.document.root) != "0" {
-                    throw Self.notRestarted
+                let next = UInt64(moved.text("next_sequence", moved.document.root))
+                if let next, next > restart {
+                    throw CommandFailure(
+                        .refused,
+                        "an older leader let the subscription pass the `restart` row, so the copy is incomplete. "
+                            + "Run `daybook upgrade finish`, and then `daybook subscription reset \(name) --from 0`"
+                    )
                 }
+                if next != 0 { throw Self.notRestarted }
             } catch let failure as CommandFailure
                 where failure.slug == "subscription-reset" || failure.slug == "subscription-in-use"
             {

@@ -88,6 +88,7 @@ class Poster:
         self._transport, self._spool = transport, spool
         self._pause = self._paused_until = 0.0
         self._has_posted = False
+        self._own_application: str | None = None
 
     def post(self, events: Iterable[Mapping[str, Any]]) -> list[Receipt | Refused]:
         results: list[Receipt | Refused] = []
@@ -126,7 +127,7 @@ class Poster:
 
         results = self._request("/v1/events", read, b"\n".join(lines), hurried)
         self._pause = self._paused_until = 0
-        if self._spool and not self._has_posted:
+        if self._spool and (not self._has_posted or self._own_application is None):
             self._has_posted = True
             # The events are recorded, so a failure to note that in the spool must not hide their receipts.
             with suppress(Error):
@@ -143,6 +144,7 @@ class Poster:
             )
             own = about.get("application") or ""
             spool.applications(own)
+        self._own_application = own
         return own
 
     def _sendable(self, spool: Spool, hurried: bool) -> list[str]:
@@ -167,7 +169,7 @@ class Poster:
                 return self._send(lines, hurried=True)
             except Error as error:
                 self._back_off(spool, error, began)
-        spool.add(lines)
+        spool.add(lines, self._has_posted, self._own_application)
         self._try_to_drain(spool)
         return None
 
@@ -212,7 +214,11 @@ class Poster:
 
     def _send_files(self, spool: Spool, files: dict[str, list[bytes]], hurried: bool) -> None:
         joined = [line for lines in files.values() for line in lines]
-        results = iter(self._send(joined, hurried) if joined else ())
+        try:
+            results = iter(self._send(joined, hurried) if joined else ())
+        except Error as failure:
+            failure.args = (f"The first waiting file is {next(iter(files))}: {failure}",)
+            raise
         for name, lines in files.items():
             refused = [(line, result) for line, result in zip(lines, results) if not _is_recorded(result)]
             spool.remove(name, [(line, _json.encode(result)) for line, result in refused])

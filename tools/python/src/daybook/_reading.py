@@ -173,7 +173,14 @@ class Reading:
                 yield rows
             if "sequence" in page:
                 position = self._acknowledge(base, page, log)
-                if position and any(isinstance(row, Restart) for row in rows):
+                restart = next((row for row in rows if isinstance(row, Restart)), None)
+                if position and restart:
+                    # The cursor's `seen` is the sequence after the restart row.
+                    if position < Cursor.parse(restart.cursor).seen:
+                        raise Refused(
+                            f"Subscription {name} cannot begin again at 0 before `daybook upgrade finish`. "
+                            "Finish the upgrade, and subscribe again"
+                        )
                     raise Refused(
                         f"An older leader let subscription {name} pass a restart, so the copy is incomplete. "
                         f"Finish the upgrade, and run `daybook subscription reset {name} --from 0`"

@@ -81,11 +81,14 @@ class Spool:
         with self.lock("write.lock"):
             self._claim(answered=True)
 
-    def add(self, lines: list[bytes]) -> None:
-        """Returns when the events are on disk."""
+    def add(self, lines: list[bytes], answered: bool = False, own: str | None = None) -> None:
+        """Returns when the events are on disk.
+
+        It first notes what this client knows, because another may have claimed the folder while it was empty.
+        """
         data = b"\n".join(lines) + b"\n"
         with self.lock("write.lock"):
-            names, _ = self._claim()
+            names, _ = self._claim(own, answered)
             held = sum(map(size_of, names))
             if len(names) >= MOST_FILES or held + len(data) > self._most_bytes:
                 raise SpoolError(f"The spool {self.folder} is full: {held} bytes wait in {len(names)} files")
