@@ -101,7 +101,8 @@ struct RestoreAdviceTests {
         let asker = host(1, .empty, [copy(.directory, through: 15)])
         let others = [host(2), host(3, .store(old), nil, release: "0.7.0")]
         let text = KnownCopies(asker, replies: replies(to: asker, others))?.advice ?? ""
-        #expect(text.contains("ends at sequence 15; db3 runs release 0.7.0"))
+        #expect(text.contains("db1 ends at sequence 15"))
+        #expect(text.contains("db3 runs release 0.7.0, and lists no copies"))
         #expect(text.contains("may be the newest"))
     }
 

@@ -99,6 +99,7 @@ struct ParentLog {
             header: header, seal: seal, byteCount: file.count,
             digest: hasher.finish().root(hash),
             stateTable: StateTableFile.digest(of: state.bytes, hash))
+        ledger.wroteStateTable(descriptor.stateTable)
         disk.replace(descriptor.file, with: file)
         try state.store(on: disk)
         let runs: [Manifest.TermRun] =

@@ -133,7 +133,7 @@ struct PieceTests {
         let zeros = String(repeating: "0", count: 64)
         let line =
             #""cluster_id":"\#(parentCluster)","first_index":4,"last_index":4,"next_sequence":3,"#
-            + #""previous":"\#(zeros)","checkpoint":"note\n","key":"k"}"# + "\n"
+            + #""previous":"\#(zeros)","checkpoint":"note\u000a","key":"k"}"# + "\n"
         let bytes = Array((#"{"format":1,"# + line).utf8) + body
         let name = "00000000000000000004-\(zeros)-\(Hex.encode(SHA256().hash(bytes))).piece"
         let signed = TailPiece.SignedCheckpoint(note: "note\n", key: "k")
