@@ -130,8 +130,9 @@ class TestReach:
                 assert response.status in (401, 403), (operation, who, response.body)
 
     def test_other_reads_name_no_object(self, site):
-        # Metrics need no credential, and so have no reach.
-        for operation in sorted((UNOWNED | OF_THE_CLUSTER | {"GET /v1/cluster"}) - {"GET /metrics"}):
+        # Metrics need no credential, and so have no reach. The entries are a backup of the whole log.
+        without_reach = {"GET /metrics", "GET /v1/cluster/entries"}
+        for operation in sorted((UNOWNED | OF_THE_CLUSTER | {"GET /v1/cluster"}) - without_reach):
             if operation.startswith("GET"):
                 body = site.send(Case(operation), "0", site.operator).body
                 assert [owner.name for owner in site.owners if owner.name.encode() in body] == [], operation
