@@ -7,7 +7,7 @@ import SegmentLog
 /// The consent that a restore needs to leave out what is damaged.
 enum DamagedSource {
     static let flag: Flag = Flag.toggle(
-        "drop-damaged", "restore all intact events, and give up those that cannot be read"
+        "drop-damaged", "give up unreadable events, and all after a missing piece of a copy"
     ).withoutVariable
 
     /// Throws what the restoration would throw without the flag, before any file is made.
@@ -18,7 +18,7 @@ enum DamagedSource {
 
     static func refusal(_ loss: LogLoss, in source: String) -> String {
         "in \(source), \(loss.summary). Nothing was restored. Use an intact copy, `daybook repair` a server's directory first, or add "
-            + "--drop-damaged to restore everything else"
+            + "--drop-damaged to restore without those events"
     }
 }
 
