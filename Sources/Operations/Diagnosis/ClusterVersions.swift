@@ -12,6 +12,10 @@ extension ClusterExamination {
         let known = nodes.filter { $0.isReachable && $0.protocolVersion != nil }
         let newest = known.compactMap(\.protocolVersion).max() ?? 0
         let older = known.filter { $0.protocolVersion != newest }
+        let step: Installation.Step =
+            installation.isContainer
+            ? .init(command: "", caveat: " Roll the new image out, one container at a time.")
+            : .init(command: "apt install ./daybook_*.deb")
         for node in older {
             findings.append(
                 Finding(
@@ -20,7 +24,7 @@ extension ClusterExamination {
                     meaning:
                         "The releases are compatible. New features are unavailable until all nodes "
                         + "are upgraded.",
-                    host: host(node), command: "apt install ./daybook_*.deb"))
+                    host: host(node), step: step))
         }
         guard older.isEmpty, let upgrade = view.upgrade else { return }
         let (rules, newestRules) = (upgrade.rules, upgrade.newestRules)
