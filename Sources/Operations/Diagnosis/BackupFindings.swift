@@ -47,6 +47,15 @@ package struct BackupFindings {
             return ["\(absence) \(scheduleAdvice)To make one now, run `\(firstBackup)`."]
         }
         let regular = backups.destinations.filter { $0.isRegular && $0.succeededAt != nil }
+        if let bucket = regular.first(where: { $0.isService && $0.name.hasPrefix("s3://") }),
+            let rules = examination.view.upgrade?.rules,
+            LogRules(rawValue: UInt32(clamping: rules))?.recordsCopies == false
+        {
+            return [
+                "Until `daybook upgrade finish`, \(bucket.name) gets only nightly backups, and "
+                    + "lacks the events since the last one."
+            ]
+        }
         guard let first = regular.first, examination.nodes.count == 1,
             regular.allSatisfy({ $0.isOnServerDisk && !$0.isUploaded })
         else { return [] }

@@ -161,6 +161,11 @@ package struct FollowCommand {
         if role == .writer, present.role != .writer, present.failure == nil {
             Warnings.print("daybook: this process now writes the copy in \(settings.name)")
         }
+        if role == .backupsOnly, present.role != .backupsOnly {
+            Warnings.print(
+                "daybook: warning: until `daybook upgrade finish`, \(settings.name) gets only "
+                    + "nightly backups")
+        }
     }
 
     /// Claims or renews the lease, and returns whether it was granted.
