@@ -45,12 +45,12 @@ extension Client {
     }
 
     private func deliver(_ batch: Batch) async throws -> [Result<Receipt, DaybookError>] {
-        // An event that is larger than a request would block the spool for ever.
+        // The caller learns this at once, even during an outage.
         guard batch.bytes <= Batch.byteLimit else {
             return [.failure(DaybookError(.refused, "the event is larger than 1 MiB"))]
         }
-        guard let outbox else { return try await batch.send(to: gateways, for: timeout) }
-        return try await outbox.post(batch, to: gateways)
+        if let outbox { return try await outbox.post(batch, to: gateways) }
+        return try await batch.halving { try await $0.send(to: gateways, for: timeout) }
     }
 }
 
@@ -59,6 +59,12 @@ struct Batch: Sendable {
     /// More events or bytes go into the next request. Proxies often take no more than 1 MiB.
     static let countLimit: Int = 5_000
     static let byteLimit: Int = 1 << 20
+    private static let tooLarge: DaybookError = .init(
+        code: 413,
+        body: [
+            "code": 413, "status": "payload-too-large",
+            "message": "The event is too large for a proxy.",
+        ])
 
     private(set) var lines: [[UInt8]] = []
     private(set) var ids: [String] = []
@@ -79,6 +85,22 @@ struct Batch: Sendable {
         lines.append(line)
         ids.append(id)
         bytes += line.count + 1
+    }
+
+    /// Passes the events to `send`. A 413 halves the request, and refuses a single event.
+    func halving(_ send: (Batch) async throws -> [Result<Receipt, DaybookError>]) async throws
+        -> [Result<Receipt, DaybookError>]
+    {
+        do {
+            return try await send(self)
+        } catch let error as DaybookError where error.code == 413 {
+            guard lines.count > 1 else { return [.failure(Self.tooLarge)] }
+            var (first, second) = (Batch(), Batch())
+            let half = lines.count / 2
+            for index in 0..<half { first.append(lines[index], id: ids[index]) }
+            for index in half..<lines.count { second.append(lines[index], id: ids[index]) }
+            return try await first.halving(send) + second.halving(send)
+        }
     }
 
     /// Returns when every event is recorded, or refused for good. Until then the whole request is

@@ -146,15 +146,17 @@ final class Outbox: Sendable {
     private func send(_ batch: Batch, to gateways: Gateways, timeout: Duration) async throws
         -> [Result<Receipt, DaybookError>]
     {
-        let results = try await batch.send(to: gateways, for: timeout)
-        // The events are recorded, so a failure to note that in the spool must not hide their receipts.
-        if !hasPosted.exchange(true, ordering: .relaxed) {
-            try? await spool.perform { try $0.bind() }
+        try await batch.halving { part in
+            let results = try await part.send(to: gateways, for: timeout)
+            // The events are recorded, so a failure to note that in the spool must not hide their receipts.
+            if !hasPosted.exchange(true, ordering: .relaxed) {
+                try? await spool.perform { try $0.bind() }
+            }
+            if ownApplication.withLock({ $0 == nil }) {
+                _ = try? await application(at: gateways, timeout: .zero)
+            }
+            return results
         }
-        if ownApplication.withLock({ $0 == nil }) {
-            _ = try? await application(at: gateways, timeout: .zero)
-        }
-        return results
     }
 
     private func send(_ files: [Spool.File], to gateways: Gateways, timeout: Duration) async throws

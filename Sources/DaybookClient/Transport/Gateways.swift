@@ -52,6 +52,8 @@ final class Gateways: Sendable {
                     if timeout == nil { report(error.prefixed("retrying after \(urls[host])")) }
                 }
             }
+            // A request that is too large stays so. Only endless attempts wait for a proxy's limit to change.
+            if timeout != nil, let error = failures.first(where: { $0.code == 413 }) { throw error }
             // A server's own words say more than a failed connection does.
             let curable = failures.filter { $0.kind == .unavailable }
             guard let error = curable.first(where: { $0.status != nil }) ?? curable.first else {

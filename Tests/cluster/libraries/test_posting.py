@@ -32,6 +32,27 @@ def test_many_events_are_split_into_requests(host, proxy, start_driver, language
     assert len(proxy.exchanges) > 1
 
 
+def test_a_request_that_is_too_large_for_a_proxy_is_halved(host, proxy, start_driver, language):
+    driver = start_driver(language)
+    proxy.body_limit = 3000
+    events = [event(f"small-{number}", notes=["x" * 1000]) for number in range(5)]
+    receipts = driver.call("post_many", events=events)
+    expected = [(each["unique_id"], row["sequence"]) for each, row in zip(events, rows(host), strict=True)]
+    assert [(each["unique_id"], each["sequence"]) for each in receipts] == expected
+    assert [each.status for each in proxy.exchanges] == [None, 200, None, 200, 200]
+
+
+def test_an_event_that_is_too_large_for_a_proxy_is_refused_unless_another_host_takes_it(
+    host, proxy, start_driver, language
+):
+    proxy.body_limit = 3000
+    large = event("large", notes=["x" * 3000])
+    assert start_driver(language).refusal("post", event=large).status == "payload-too-large"
+    assert len(proxy.exchanges) == 1 and rows(host) == []
+    start_driver(language, urls=[proxy.url, host.url]).call("post", event=large)
+    assert [row["unique_id"] for row in rows(host)] == ["large"]
+
+
 def test_a_response_that_never_comes_is_asked_for_again(host, proxy, start_driver, language):
     driver = start_driver(language)
     proxy.once(Fault.HOLD)

@@ -1,5 +1,6 @@
 """The spool that both libraries share. The proxy stands in for an outage."""
 
+import json
 import stat
 from concurrent.futures import ThreadPoolExecutor
 
@@ -114,6 +115,32 @@ def test_a_refused_waiting_event_is_kept_and_reported(host, proxy, start_driver,
         post_directly(driver, bad)
     assert raised.value.status == "invalid-param"
     assert waiting(spool) == []
+
+
+def test_a_waiting_event_that_is_too_large_for_a_proxy_holds_up_no_other(
+    host, proxy, start_driver, spool, language
+):
+    driver = start_driver(language, spool=str(spool))
+    names = [f"small-{number}" for number in range(6)]
+    small = [event(name, notes=["x" * 1000]) for name in names]
+    proxy.body_limit = 3000
+    proxy.always(Fault.UNSENT)
+    driver.call("post_many", events=[*small[:2], event("large", notes=["x" * 3000]), *small[2:4]])
+    fill(proxy, driver, *small[4:])
+    first = waiting(spool)[0].name
+    driver.reports.clear()
+    driver.call("flush")
+    assert recorded(host) == names and waiting(spool) == []
+    kept = spool / "refused" / first
+    assert sorted(kept.parent.iterdir()) == [kept.with_suffix(".errors"), kept]
+    assert json.loads(kept.read_text())["notes"] == ["x" * 3000]
+    assert json.loads(kept.with_suffix(".errors").read_text()) == {
+        "code": 413,
+        "status": "payload-too-large",
+        "message": "The event is too large for a proxy.",
+    }
+    [report] = driver.reports
+    assert str(kept) in report and "too large for a proxy" in report
 
 
 def test_a_wrong_token_leaves_the_events_waiting(host, proxy, start_driver, spool, language):

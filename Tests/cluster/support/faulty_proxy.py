@@ -63,6 +63,8 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
         self.choose: Callable[[Exchange], Fault] = lambda _: Fault.NONE
         # If this is set, it gets each whole response body, uncompressed, and returns the one to send.
         self.rewrite: Callable[[Exchange, bytes], bytes] | None = None
+        # If this is set, the proxy itself responds to a longer body with 413.
+        self.body_limit: int | None = None
         self.exchanges: list[Exchange] = []
         self.front = self.back = None
         if tls:
@@ -133,6 +135,9 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
             raise ConnectionAbortedError
         if exchange.fault == Fault.FORBID:
             self.send_error(403)
+            return
+        if self.server.body_limit is not None and length > self.server.body_limit:
+            self.send_error(413)
             return
         left_out = (*FRAMING_HEADERS, "accept-encoding") if rewrite else FRAMING_HEADERS
         headers = {name: value for name, value in self.headers.items() if name.lower() not in left_out}

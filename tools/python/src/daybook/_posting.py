@@ -37,6 +37,7 @@ LONGEST_PAUSE_SECONDS = 5.0
 SENDER_WAIT_SECONDS = 0.1
 
 _NDJSON = {"Content-Type": "application/x-ndjson"}
+_TOO_LARGE = {"code": 413, "status": "payload-too-large", "message": "The event is too large for a proxy."}
 
 
 def complete(event: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -95,7 +96,7 @@ class Poster:
         try:
             for ids, lines in _requests(events):
                 if len(lines[0]) >= REQUEST_BYTES:
-                    # A refusal of the whole request would block the spool for ever.
+                    # The caller learns this at once, even during an outage.
                     results.append(Refused(f"The event {ids[0]} is larger than 1 MiB"))
                     continue
                 sent = self._send_or_spool(self._spool, lines) if self._spool else self._send(lines)
@@ -117,7 +118,7 @@ class Poster:
         return self._transport.request(path, read, body, headers, self._transport.attempts(seconds), silence)
 
     def _send(self, lines: list[bytes], hurried: bool = False) -> list[dict[str, Any]]:
-        """Returns the server's result for each line."""
+        """Returns the result for each line. A 413 halves the request, and refuses a single event."""
 
         def read(response: Response) -> list[dict[str, Any]]:
             results = [result for result, _ in _json.decode_lines(response.data)]
@@ -125,7 +126,15 @@ class Poster:
                 raise ValueError(f"the response lists {len(results)} of {len(lines)} events")
             return results
 
-        results = self._request("/v1/events", read, b"\n".join(lines), hurried)
+        try:
+            results = self._request("/v1/events", read, b"\n".join(lines), hurried)
+        except Error as error:
+            if error.code != 413:
+                raise
+            if len(lines) == 1:
+                return [_TOO_LARGE]
+            half = len(lines) // 2
+            return self._send(lines[:half], hurried) + self._send(lines[half:], hurried)
         self._pause = self._paused_until = 0
         if self._spool and (not self._has_posted or self._own_application is None):
             self._has_posted = True

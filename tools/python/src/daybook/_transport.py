@@ -57,6 +57,9 @@ class Attempts:
             self._report(error)
         if len(self._failures) < self._hosts:
             return
+        # A request that is too large stays so. Only endless attempts wait for a proxy's limit to change.
+        if not self._report and (too_large := [each for each in self._failures if each.code == 413]):
+            raise too_large[0]
         # A server's own words say more than a failed connection, and either may pass, unlike a wrong authority.
         error = max(self._failures, key=lambda each: (each.status is not None, isinstance(each, Unavailable)))
         left = self._deadline - time.monotonic()
