@@ -17,6 +17,8 @@ SHOWN_LOG_LINES = 25
 # These areas test what reaches a disk. The others keep their files in memory, because the flushes of many
 # servers on one disk wait for each other.
 AREAS_ON_DISK = ("hosts", "replication", "smoke", "storage")
+# A container reports a volume in memory as a problem, and this file expects none.
+FILES_ON_DISK = ("test_bucket.py",)
 MEMORY = Path("/dev/shm")
 MEMORY_BYTES_NEEDED = 8 * 2**30
 # The scratch directories of the running test, and those of them that no fixture needs any more.
@@ -38,7 +40,8 @@ def can_use_memory():
 @pytest.fixture(scope="module", autouse=True)
 def isolation(request, release_build):
     """Keeps a developer's own settings from the tests, and one file's variables and ports from the next."""
-    needs_disk = request.path.parent.name in AREAS_ON_DISK or request.config.getoption("long")
+    needs_disk = request.path.parent.name in AREAS_ON_DISK or request.path.name in FILES_ON_DISK
+    needs_disk = needs_disk or request.config.getoption("long")
     if not needs_disk and can_use_memory():
         tempfile.tempdir = str(MEMORY)
     before = dict(os.environ)

@@ -146,7 +146,7 @@ class TestThreeHosts:
         site.assert_right()
         site.gone |= returned_marks(site) - backed_up
         # These readers come back when the new log is longer than the one that their cursors name.
-        absent = [Example(language, site.settings, site.directory, "absent") for language in LANGUAGES]
+        absent = [Example(language, site.client_settings, site.directory, "absent") for language in LANGUAGES]
         site.readers += absent
         site.until_copies_are_equal()
         end = site.status(1)["next_sequence"]
@@ -166,5 +166,7 @@ class TestThreeHosts:
 
     def test_new_readers_get_the_same_copy(self, site):
         site.subscribe("new")
-        site.readers += [Example(language, site.settings, site.directory, "new") for language in LANGUAGES]
+        site.readers += [
+            Example(language, site.client_settings, site.directory, "new") for language in LANGUAGES
+        ]
         site.assert_right()

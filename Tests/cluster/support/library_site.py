@@ -165,16 +165,16 @@ class Site(ListedHosts):
         self.choose(self.random_fault)
         self.authority = shutil.copy(self.data(1) / "tls" / "ca.pem", self.directory)
         urls = ",".join(proxy.url for proxy in self.proxies)
-        self.settings = {"DAYBOOK_TO": urls, "DAYBOOK_TOKEN": self.token, "DAYBOOK_CA": self.authority}
+        self.client_settings = {"DAYBOOK_TO": urls, "DAYBOOK_TOKEN": self.token, "DAYBOOK_CA": self.authority}
         for language in LANGUAGES:
-            self.readers.append(Example(language, self.settings, self.directory))
+            self.readers.append(Example(language, self.client_settings, self.directory))
             for has_spool in (True, False):
-                self.writers.append(Writer(language, self.settings, self.directory, has_spool))
+                self.writers.append(Writer(language, self.client_settings, self.directory, has_spool))
         self.subscribe("copy")
 
     def subscribe(self, subscription: str) -> None:
         for language in LANGUAGES:
-            self.readers.append(Subscriber(language, self.settings, self.directory, subscription))
+            self.readers.append(Subscriber(language, self.client_settings, self.directory, subscription))
 
     def choose(self, choice: Any) -> None:
         for proxy in self.proxies:
@@ -215,7 +215,7 @@ class Site(ListedHosts):
     def read(self, *words: str) -> list[Any]:
         """The rows of a command with the application's token, which does not go through a proxy."""
         urls = ",".join(f"https://{name(host)}:{self.port}" for host in self.processes)
-        return daybook(*words, environment=self.settings | {"DAYBOOK_TO": urls}).rows
+        return daybook(*words, environment=self.client_settings | {"DAYBOOK_TO": urls}).rows
 
     @contextlib.contextmanager
     def writing(self) -> Iterator[None]:

@@ -2,6 +2,7 @@ import CommandLine
 import Diagnosis
 import Linux
 import Server
+import StoreCommands
 
 /// The problems of a host's set-up that only its own `serve` can see.
 struct SetupCheck: Sendable {
@@ -21,7 +22,7 @@ struct SetupCheck: Sendable {
         (host, list, self.renewal) = (flags.names.first ?? "this host", flags.hostList, renewal)
         certificates = HostCertificates(data: data)
         for (path, contents) in [(data, "events"), (backups, "backups")] {
-            guard Installation.local.isContainer, let path,
+            guard Installation.local.isContainer, let path, !Bucket.isURL(path),
                 let kind = MountEntry.holding(path)?.temporaryKind
             else { continue }
             fixed.append(SetupFindings.temporary(contents, in: path, kind: kind, on: host))
