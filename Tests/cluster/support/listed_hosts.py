@@ -9,7 +9,7 @@ import socket
 import ssl
 from pathlib import Path
 
-from support.harness import until
+from support.harness import BINARY, until
 from support.ports import allocate
 from support.program import Daybook, daybook
 from support.wire import CREATE, event
@@ -60,13 +60,13 @@ class ListedHosts:
             "DAYBOOK_CLUSTER_SECRET": SECRET,
         }
 
-    def spawn(self, host, **changes):
+    def spawn(self, host, binary=BINARY, **changes):
         """`changes` are variables; None removes one. The secret goes with the list."""
         variables = self.settings(host)
         if changes.get("DAYBOOK_CLUSTER_HOSTS", "") is None:
             del variables["DAYBOOK_CLUSTER_SECRET"]
         log = self.directory / "logs" / f"host-{host}.log"
-        self.processes[host] = Daybook("serve", environment=variables | changes, log=log)
+        self.processes[host] = Daybook("serve", binary=binary, environment=variables | changes, log=log)
         return self.processes[host]
 
     def start(self, *hosts, backs_up=False, **changes):
