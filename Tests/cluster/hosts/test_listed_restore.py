@@ -178,6 +178,10 @@ def test_one_command_brings_empty_hosts_back_from_their_bucket(hosts, scratch):
         for _ in range(2):
             hosts.post(1)
             end = until_copied()
+        # A bucket lies on no volume of the container.
+        assert not [
+            each for each in hosts.status(1)["findings"] if f"exactly {bucket.url}" in each["meaning"]
+        ]
         for host in (1, 2, 3):
             shutil.rmtree(hosts.lose_volume(host))
         hosts.start(1, 2, 3, **variables)
