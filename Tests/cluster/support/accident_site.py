@@ -42,7 +42,8 @@ class Site:
         for name in ERASED:
             cluster.run("erase", name, "--reason", "asked for", "--wait")
         self.fill("middle", 60)
-        cluster.run("backup", undated(self.backup))
+        subprocess.run(["chown", "-R", f"--reference={cluster.data(1)}", undated(self.backup)], check=True)
+        cluster.run("backup", self.backup)
         self.backed_up = self.events()
         self.fill("late", 12)
         self.stored = self.events()
