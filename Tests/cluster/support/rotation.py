@@ -28,6 +28,7 @@ PATTERNS = (
     "gateway/test_conformance.py",
     "hosts/test_gateway_host.py",
     "hosts/test_returning_hosts.py",
+    "containers/test_bucket.py",
 )
 
 
