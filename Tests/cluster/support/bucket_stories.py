@@ -172,8 +172,9 @@ class BucketStory:
             hosts.until_copied()
             self.proxy.heal()
             erased = [each for each, sequence in self.erasures.items() if sequence < end]
-            # Files go a night after the last backup that names them.
-            for _ in range(KEPT_DAYS + 1):
+            # The old cluster's last backup is kept for a week, and files go a night after their last backup.
+            hosts.pass_a_night(days=8)
+            for _ in range(KEPT_DAYS):
                 hosts.pass_a_night()
             objects = readable_objects(self.bucket)
         assert any(mark("afterwards").encode() in content for content in objects.values())

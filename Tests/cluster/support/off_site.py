@@ -126,9 +126,9 @@ class FollowedHosts(ListedHosts):
         variables = self.variables(1) | self.bucket.variables() | {"DAYBOOK_BACKUP_SECRET": SECRET}
         return daybook(*words, environment=variables, **options)
 
-    def pass_a_night(self) -> None:
-        """Moves the clock by a day, and waits for that night's backup."""
-        self.clock.move(DAY)
+    def pass_a_night(self, days: int = 1) -> None:
+        """Moves the clock by whole days, and waits for that night's backup."""
+        self.clock.move(days * DAY)
         start = time.strftime("%Y-%m-%dT", time.gmtime(self.clock.now()))
 
         def is_made() -> bool:
