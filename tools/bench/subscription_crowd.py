@@ -27,7 +27,7 @@ def is_complete(response: bytearray) -> bool:
 
 
 class Reader:
-    """Asks for a page, acknowledges it even if it is empty, and asks again. The first request does not wait."""
+    """Asks for a page, acknowledges it even if it is empty, and asks again. It waits once it has caught up."""
 
     def __init__(self, gateway: Gateway, name: str, wait: int) -> None:
         self.name: str = name
@@ -35,6 +35,7 @@ class Reader:
         self.next_page: Request = page_request(name, PAGE_ROWS, wait)
         self.response: bytearray = bytearray()
         self.is_acknowledging: bool = False
+        self.has_caught_up: bool = False
         self.rows: int = 0
         self.pages: int = 0
         self.socket: socket.socket = socket.create_connection(("127.0.0.1", gateway.system.port))
@@ -49,9 +50,10 @@ class Reader:
         if not self.response.startswith(b"HTTP/1.1 200"):
             raise Failure(f"a reader got {self.response[:1_000].decode(errors='replace')}")
         if self.is_acknowledging:
-            self.pages += 1
-            request = self.next_page
+            self.pages += self.has_caught_up
+            request = self.next_page if self.has_caught_up else page_request(self.name, PAGE_ROWS)
         else:
+            self.has_caught_up |= b'"caught_up":true' in self.response[-TAIL_BYTES:]
             self.rows += self.response.count(b'"unique_id":')
             request = acknowledgement(self.name, page_members(bytes(self.response[-TAIL_BYTES:])))
         self.is_acknowledging = not self.is_acknowledging
@@ -60,7 +62,7 @@ class Reader:
 
 
 def read(gateway: Gateway, names: list[str], wait: int, parent: Connection) -> Figures:
-    """1. Each reader takes its lease, and the parent is told.
+    """1. Each reader takes its lease and reaches the end of the log, and the parent is told.
     2. They read until the parent sends the number of events that it has posted. The figures cover this step.
     3. They read until each has all of these events.
     """
