@@ -26,6 +26,7 @@ def hosts(scratch):
 def form(hosts, **options):
     hosts.start(3, 2, 1, **options)
     hosts.until_members(1, 2, 3)
+    assert not any((hosts.data(host) / "new-cluster").exists() for host in (1, 2, 3))
     hosts.post(2)
     for process in hosts.processes.values():
         assert "removed member" not in process.said() and "token reset" not in process.said()

@@ -80,6 +80,8 @@ struct HostAdmission: Sendable {
     private mutating func runRound(_ view: ClusterView, _ client: EnrolmentClient) -> Bool {
         var unreadiness: String?
         do { try completeHost(view) } catch { unreadiness = "this host has no token yet: \(error)" }
+        // With the mark, a restart would wait for the other hosts, so a rollout must not begin yet.
+        if SmallFile.exists(markPath) { unreadiness = unreadiness ?? "this cluster is still new" }
         guard let host = status.withLock({ $0.route?.host }), view.exclusion == nil else {
             status.withLock { $0.unreadiness = unreadiness }
             return unreadiness == nil
@@ -102,7 +104,7 @@ struct HostAdmission: Sendable {
             $0.route?.host.offers = offers
             $0.unreadiness = unreadiness
         }
-        return unreadiness == nil && !SmallFile.exists(markPath) && decider.problems.isEmpty
+        return unreadiness == nil && decider.problems.isEmpty
             && replies.values.allSatisfy { $0.message?.volume == host.volume }
     }
 
@@ -138,7 +140,7 @@ struct HostAdmission: Sendable {
     /// Removes the mark of a new cluster once it is outdated, and gives a new volume its token.
     private func completeHost(_ view: ClusterView) throws {
         if !status.withLock({ $0.isFounding }), SmallFile.exists(markPath) {
-            // A mark that stays only delays the next start.
+            // The next round tries again.
             try? SmallFile.removeDurably(markPath)
         }
         guard !SmallFile.exists(token.path), view.exclusion == nil else { return }
