@@ -219,7 +219,7 @@ class Story:
         """Damages a segment that a backup has, perhaps from before its last compaction."""
         self.back_up()
         self.server.until_settled()
-        end = load_manifest(self.server.files()).segments[-1].last_index
+        end = load_manifest(self.backups / "latest").segments[-1].last_index
         self.rng.choice([self.post, self.erase, self.compact])()
         self.server.until_settled()
         self.server.stop()
