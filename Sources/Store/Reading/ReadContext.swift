@@ -172,9 +172,7 @@ package struct ReadContext {
         if !request.named.isEmpty {
             pieces = request.named.filter(stretch.contains).map(piece)
             head.next = until
-        } else if let uniqueID = request.filter.uniqueID, !isWhole,
-            request.filter.resources == .auditEvents, !request.filter.wantsRemovals
-        {
+        } else if let uniqueID = request.indexedID {
             pieces = try self.pieces(of: uniqueID, in: stretch, isFalling: request.isFalling)
             head.next = request.isFalling ? whole.lowerBound : until
             if pieces.count == ReadJob.namedRevisions, let last = pieces.last {
@@ -360,5 +358,13 @@ package struct ReadContext {
             preconditionFailure("event \(sequence) is not in the log")
         }
         return .init(location: location, records: .one(offset: offset, sequence: sequence))
+    }
+}
+
+extension SliceRequest {
+    /// The unique_id whose revisions are found in the index; nil if the range has to be scanned.
+    var indexedID: [UInt8]? {
+        form.isEvidence || filter.resources != .auditEvents || filter.wantsRemovals
+            ? nil : filter.uniqueID
     }
 }

@@ -89,6 +89,11 @@ class Steps:
         assert store.header(f"/v1/events?from={store.started + 1}&until={store.stopped + 1}") is None
         assert WARNING in store.cluster.run("replay").stderr
 
+    @pytest.mark.parametrize("removals", ["false", "true"])
+    def test_a_replay_of_one_event_lacks_only_its_own_revisions(self, store, removals):
+        found = [store.header(f"/v1/events?removals={removals}&unique_id=r{number}") for number in range(3)]
+        assert found == [None, "compacted", "compacted"]
+
     def test_another_application_learns_nothing(self, store):
         assert store.lacks(store.other, as_of=store.started) is store.header("/v1/events", store.other) is None
         assert store.header("/v1/events", store.own) == "compacted"

@@ -36,8 +36,7 @@ struct StubSearch {
         self.source = source
         let filter = job.request.filter
         moment = min(filter.newestBefore ?? .zero, job.tables.nextSequence)
-        let isNamed =
-            !job.request.named.isEmpty || filter.uniqueID != nil && filter.resources == .auditEvents
+        let isNamed = !job.request.named.isEmpty || job.request.indexedID != nil
         named = isNamed ? job.pieces.map { $0.records.start(isFalling: false) }.sorted() : nil
         // After a retry the plan's view shows another archive than the job.
         needsColumns = job.retries == 0
