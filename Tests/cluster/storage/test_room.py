@@ -34,13 +34,13 @@ def post_history(cluster, rng, count, ids=None):
         )
 
 
-def until_compressed(cluster):
+def until_compressed(cluster, segment_bytes=SEGMENT_BYTES):
     def has_compressed(node):
         sizes = []
         for path in cluster.files(node).glob("0*.segment"):
             with contextlib.suppress(FileNotFoundError):
                 sizes.append(path.stat().st_size)
-        return sum(size > 0.7 * SEGMENT_BYTES for size in sizes) <= 3
+        return sum(size > 0.7 * segment_bytes for size in sizes) <= 3
 
     until(lambda: all(map(has_compressed, cluster.running_nodes())), 300, "the archive is compressed", 0.2)
 
@@ -218,7 +218,7 @@ def test_an_erasure_without_room_for_the_index_blocks_no_expiry(cluster):
 
     until(has_large_table, 60, "the index tables are merged")
     # Compression would free the room that the erasure is meant to lack.
-    until_compressed(cluster)
+    until_compressed(cluster, segment_bytes=118_784)
     until(lambda: cluster.view()[1]["columns"]["missing_segments"] == 0, 120, "the columns are written")
 
     def has_no_columns():
