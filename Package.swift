@@ -76,9 +76,11 @@ func tests(of name: String, imports: [String] = [], resources: [Resource] = []) 
         resources: resources, swiftSettings: settings(of: name + "Tests"))
 }
 
-func program(_ name: String, path: String? = nil, imports: [String]) -> Target {
+func program(
+    _ name: String, path: String? = nil, exclude: [String] = [], imports: [String]
+) -> Target {
     .executableTarget(
-        name: name, dependencies: imports.map { .byName(name: $0) }, path: path,
+        name: name, dependencies: imports.map { .byName(name: $0) }, path: path, exclude: exclude,
         swiftSettings: settings(of: name))
 }
 
@@ -126,7 +128,7 @@ let package = Package(
         .target(name: "CCommit", path: folder(of: "CCommit")),
         .target(name: "CCurl", path: folder(of: "CCurl")),
         .target(name: "CSearch", path: folder(of: "CSearch"), cSettings: alwaysOptimized),
-        .target(name: "CConsole", path: folder(of: "CConsole"), exclude: ["files"]),
+        .target(name: "CConsole", path: folder(of: "CConsole"), exclude: ["files", "README.md"]),
         .systemLibrary(
             name: "COpenSSL", path: folder(of: "COpenSSL"), pkgConfig: "openssl",
             providers: [.apt(["libssl-dev"])]),
@@ -188,14 +190,14 @@ let package = Package(
         module(
             "Reading",
             imports: [
-                "Bytes", "Columns", "Consensus", "RevisionTables", "Ledger", "PeerWire", "Records",
-                "SegmentLog",
+                "Bytes", "Columns", "Compression", "Consensus", "ExportFormat", "RevisionTables",
+                "Ledger", "PeerWire", "Records", "SegmentLog",
             ]),
         module(
             "Replica",
             imports: [
-                "BugZoo", "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "RevisionTables",
-                "Ledger",
+                "BugZoo", "Bytes", "Columns", "Compaction", "Compression", "Consensus", "Crypto",
+                "RevisionTables", "Ledger",
                 "Maintenance", "PeerWire", "Reading", "Records", "SegmentLog", "Transparency",
                 "TreeFiles",
             ]),
@@ -221,7 +223,11 @@ let package = Package(
             ]),
         module("Diagnosis", imports: ["Bytes", "JSON", "Records", "Times"]),
         module("Enrolment", imports: ["BugZoo", "Bytes", "Crypto", "Records"]),
-        module("ExportFormat", imports: ["Bytes", "Crypto", "JSON", "PeerWire", "Records", "Tar"]),
+        module(
+            "ExportFormat",
+            imports: [
+                "Bytes", "Crypto", "HTTPWire", "JSON", "PeerWire", "Records", "Tar", "Transparency",
+            ]),
         module(
             "Gateway",
             imports: [
@@ -248,7 +254,8 @@ let package = Package(
         module(
             "CommandLine",
             imports: [
-                "Bytes", "CCommit", "Crypto", "Diagnosis", "ExportFormat", "HTTPWire", "JSON",
+                "Bytes", "CCommit", "Compression", "Crypto", "Diagnosis", "ExportFormat",
+                "HTTPWire", "JSON",
                 "Linux", "PeerWire", "Queries", "Records", "Times",
             ]),
         module(
@@ -261,7 +268,7 @@ let package = Package(
         module(
             "StoreCommands",
             imports: [
-                "BucketWire",
+                "BucketWire", "Compression",
                 "Bytes", "CommandLine", "Crypto", "Diagnosis", "ExportFormat", "ExportVerification",
                 "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica", "Restoration",
                 "RevisionTables", "SegmentInspection", "SegmentLog", "Tar", "Times", "Transparency",
@@ -272,8 +279,8 @@ let package = Package(
         module(
             "Simulation",
             imports: [
-                "BugZoo", "Bytes", "Columns", "ClusterClient", "Consensus", "Crypto", "Delivery",
-                "HTTPWire",
+                "BugZoo", "Bytes", "Columns", "ClusterClient", "Compression", "Consensus", "Crypto",
+                "Delivery", "HTTPWire",
                 "RevisionTables", "Ledger",
                 "Maintenance", "PeerWire", "Reading", "Records", "Replica", "SegmentLog",
                 "Transparency", "TreeFiles",
@@ -290,7 +297,7 @@ let package = Package(
                 "SegmentInspection", "SegmentLog", "Server", "StoreCommands", "Tar", "Transparency",
             ]),
         program(
-            "simulate", path: "tools/simulator",
+            "simulate", path: "tools/simulator", exclude: ["README.md"],
             imports: ["BugZoo", "Bytes", "JSON", "Linux", "ModelCheck", "Simulation"]),
         program(
             "compactbench", path: "tools/bench/compaction",
@@ -384,7 +391,9 @@ let package = Package(
         tests(of: "ModelCheck", imports: ["Consensus", "Records"]),
         tests(
             of: "Simulation",
-            imports: ["Bytes", "Crypto", "Ledger", "PeerWire", "Records", "SegmentLog"]),
+            imports: [
+                "Bytes", "Compression", "Crypto", "Ledger", "PeerWire", "Records", "SegmentLog",
+            ]),
         tests(
             of: "daybook",
             imports: [

@@ -26,7 +26,7 @@ worker_pids: list[int] = []
 def pytest_addoption(parser):
     parser.addoption("--long", action="store_true", help="run every check, at full size")
     parser.addoption("--minutes", type=int, default=BUDGET_MINUTES, help="the budget for the timers of --long")
-    parser.addoption("--rotate", action="store_true", help="run only this round's third of the slow files")
+    parser.addoption("--rotate", action="store_true", help="run only this round's quarter of the slow files")
     parser.addoption("--no-build", action="store_true", help="take what is built")
     parser.addoption("--pictures", type=Path, metavar="DIR", help="save pictures of the console's screens")
 

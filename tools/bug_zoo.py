@@ -30,7 +30,7 @@ import tempfile
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 LIST = os.path.join(ROOT, "Sources", "Base", "BugZoo", "PlantedBug.swift")
-PAGE = os.path.join(ROOT, "docs", "internals", "bug-zoo.md")
+PAGE = os.path.join(ROOT, "tools", "simulator", "README.md")
 TABLE = os.path.join(ROOT, "Tests", "zoo", "bug-seeds.txt")
 HEAD = """\
 # The run that shows each planted bug. Written by `tools/simulate --zoo --search`. The columns:

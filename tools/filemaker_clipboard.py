@@ -3,7 +3,7 @@
 
     tools/filemaker_clipboard.py [--check]
 
-The scripts are read from docs/reference/filemaker-scripts.txt, and the table from filemaker-scripts.md.
+The scripts are read from docs/reference/filemaker-scripts.txt, and the table from docs/guides/filemaker.md.
 The files go into Sources/Features/CConsole/files. Claris does not document the format, and FileMaker is reported
 to drop unexpected parts without a message. So ids, names, order and indentation follow public examples
 (docs/reference/tested-with.md names them), and a step or option that is not known here is an error.
@@ -313,7 +313,7 @@ def table_xml(fields: list[list[str]]) -> str:
 
 def guide_fields() -> list[list[str]]:
     """The name, type and content of each field, from the first Markdown table after the queue's name."""
-    text = filemaker_guide.MANUAL.partition(f"table `{TABLE}`")[2]
+    text = filemaker_guide.MANUAL.partition(f"The table `{TABLE}`")[2]
     table = re.search(r"(?:^ *\|.*\n)+", text, re.MULTILINE)
     rows = [[cell.strip(" `") for cell in row.split("|")] for row in table[0].splitlines()] if table else []
     if len(rows) < 3 or rows[0][1:4] != ["field", "type", "content"]:
@@ -340,7 +340,7 @@ def main() -> int:
     try:
         files = generate()
     except GuideError as error:
-        print(f"docs/reference/filemaker-scripts.txt or .md: {error}", file=sys.stderr)
+        print(f"filemaker-scripts.txt or filemaker.md: {error}", file=sys.stderr)
         return 1
     stale = [path for path, text in files.items() if not path.exists() or path.read_bytes() != text.encode()]
     for path in stale:

@@ -3,7 +3,7 @@
 
 Texts are compared without regard to case (full case folding) and to how accents are written
 (canonical decomposition). Alert rules judge by the tables, so other ones need new rules of the log
-(docs/reference/versions.md); a test holds their digest.
+(docs/guides/upgrading.md); a test holds their digest.
 """
 
 import argparse

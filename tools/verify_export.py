@@ -48,6 +48,8 @@ DEFAULT_READMES = (
     "ff93e37b56651cd46ae98b193229972ca93711ff1223594bf92f26b765ce3ca3",
     "e3ae9ae5941d240f75e0ce889bcd28bd829c68f2777923340fb7cb1fb3303e5d",
     "fddcde02d1d039d0a4d2aac692db662a6661643a74f4be53f0fc7d8fec07c0af",
+    "46e83277d96cda7876e46b6c094757b64c3be3ea7c6e2653cff12afb81a15fe7",
+    "45164ce3a047f752d439df0bf7b24231a9c8c3345b03889f5326a046e230d62f",
 )
 COMPLETE_READMES = (
     "b8e4fdb2ddc700c810cb2feb66267419861d71ba82bbb0c379ae229e9a55a5b7",
@@ -181,7 +183,7 @@ class Export:
             raise ProofError("it has a line that no complete export has")
 
 
-# The verdict, in the words of docs/reference/verdicts.md
+# The verdict, in the words of docs/guides/proofs.md
 
 
 def unproven_labels(tally: Tally) -> dict[str, int]:

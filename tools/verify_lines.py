@@ -25,7 +25,7 @@ from verify_leaf import (
 )
 
 LABELS = ("other", "administration", "compacted", "erased", "outside", "expired")
-# Leaves of the largest subtree that one line stands for.
+# Leaves of the largest subtree of expired events.
 SUBTREE_LEAVES: int = 256
 AUDIT_MEMBERS = (
     *("unique_id", "script_name", "host_name", "file_name"),
@@ -51,7 +51,7 @@ class Line:
     record: Record | None = None
     # Whether it has a UTC time that its record does not determine.
     has_unsigned_times: bool = False
-    # The number of expired events if the line has their subtree's root as `leaf_hash`, and no time.
+    # The number of left-out events if the line has their subtree's root as `leaf_hash`, and no time.
     subtree_count: int = 0
 
 
@@ -86,15 +86,17 @@ def read_line(text: bytes) -> Line:
 def _subtree(first: int, claimed: dict[str, Any]) -> Line:
     count: int = as_count(claimed.get("count"))
     root: bytes = base64.b64decode(as_text(claimed["subtree"]))
-    if count.bit_count() != 1 or count > SUBTREE_LEAVES or first % count or len(root) != 32:
+    label: str = "other" if claimed["left_out"] == "other" else "expired"
+    is_too_large: bool = count > (SUBTREE_LEAVES if label == "expired" else 2**62)
+    if count.bit_count() != 1 or is_too_large or first % count or len(root) != 32:
         raise ValueError("no subtree")
     members: Members = {
-        "left_out": quoted("expired"),
+        "left_out": quoted(label),
         "sequence": str(first),
         "count": str(count),
         "subtree": base64_text(root),
     }
-    return Line(first, 0, root, members, "expired", subtree_count=count)
+    return Line(first, 0, root, members, label, subtree_count=count)
 
 
 def _left_out(sequence: int, claimed: dict[str, Any]) -> Line:

@@ -53,7 +53,7 @@ class Tally:
         if line.sequence != sequence:
             raise ProofError(f"event {sequence} is missing")
         if line.subtree_count:
-            self._add_subtree(line.subtree_count)
+            self._add_subtree(line.subtree_count, line.label)
             return
         if self.times and time < self.times[1]:
             raise ProofError(f"event {sequence} was recorded before the event that precedes it")
@@ -78,12 +78,13 @@ class Tally:
         else:
             self._confirm(line.label, sequence)
 
-    def _add_subtree(self, count: int) -> None:
+    def _add_subtree(self, count: int, label: str) -> None:
         if self.next + count > self.run.stop:
             raise ProofError("it has more than its proof says")
-        for sequence in range(self.next, self.next + count):
-            self._confirm("expired", sequence)
-        self.left_out["expired"] += count
+        if label == "expired":
+            for sequence in range(self.next, self.next + count):
+                self._confirm(label, sequence)
+        self.left_out[label] += count
         self.next += count
         self.has_inside = True
 

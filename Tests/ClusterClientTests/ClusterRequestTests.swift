@@ -92,6 +92,16 @@ struct ClusterRequestTests {
         #expect(cluster.delivered() == ["7 none", "7 unknown", "7 unknown"])
     }
 
+    @Test func `a request that changes nothing never ends as unknown`() {
+        var cluster = ScriptedCluster()
+        cluster.lead(1, term: 1)
+        cluster.client.request(
+            .retention, author: TokenID(1), exchange: ExchangeID(7), now: cluster.now)
+        _ = cluster.turn()
+        _ = cluster.turn(after: ScriptedCluster.deadline)
+        #expect(cluster.delivered() == ["7 none"])
+    }
+
     @Test func `a gateway follows the members, and sends again what went to one that is none`() {
         var cluster = ScriptedCluster()
         cluster.lead(1, term: 1)
@@ -103,6 +113,20 @@ struct ClusterRequestTests {
         cluster.client.opened(NodeID(4))
         cluster.lead(4, term: 2)
         #expect(cluster.turn().map(\.node) == [4])
+    }
+
+    @Test(arguments: [PeerVersion.v10, .v11])
+    func `a node of the release before is asked for a chunk in place of its frame`(
+        version: PeerVersion
+    ) throws {
+        var cluster = ScriptedCluster()
+        cluster.client.opened(NodeID(1), speaking: 3...version.rawValue)
+        let name = SegmentName(firstIndex: LogIndex(1), generation: 0)
+        cluster.client.fetch(
+            .frame(name, number: 2), from: NodeID(1), exchange: ExchangeID(9), now: cluster.now)
+        let frame = try #require(cluster.client.frames.last)
+        let asked = try Fetch(Frame.headerByteCount..<frame.bytes.count, frame.bytes.span)
+        #expect(asked.item == (version == .v10 ? .chunk(name, number: 2) : .frame(name, number: 2)))
     }
 
     @Test func `a piece of a node's files is asked of that node, and answered as it comes`() throws

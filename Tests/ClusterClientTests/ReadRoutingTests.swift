@@ -35,6 +35,11 @@ import Testing
         cluster.client.query(.stale, .slice(slice), exchange: ExchangeID(7), now: cluster.now)
         #expect(cluster.turn().isEmpty)
         #expect(cluster.delivered() == ["7 unspoken"])
+        var pages = SliceRequest(
+            from: .zero, until: nil, form: .export, byteLimit: 8, filter: EventFilter())
+        pages.export.isParquet = true
+        cluster.client.query(.stale, .slice(pages), exchange: ExchangeID(9), now: cluster.now)
+        #expect(cluster.turn().isEmpty && cluster.delivered() == ["9 unspoken"])
         cluster.client.opened(NodeID(2))
         cluster.client.query(.stale, .slice(slice), exchange: ExchangeID(8), now: cluster.now)
         #expect(cluster.turn().map(\.node) == [2])

@@ -65,6 +65,42 @@ struct BlockTests {
         #expect(block.loader.statistics.loadedSections == 3)
     }
 
+    @Test func `parts of unique_ids are found without reading records`() throws {
+        let trial = try BlockTrial(seed: 1, count: 120) { _ in "[]" }
+        let block: ColumnBlock = BlockTrial.open(trial.encoded)
+        let irregular: Int = try block.rows(with: .irregular).count
+        // The last would match across the end of an id.
+        for (term, isFound) in [("D 1", true), ("2", true), ("d 31", false), ("1id", false)] {
+            var filter = EventFilter()
+            filter.search = TextCondition(term: term, in: .uniqueID)
+            let found = try compare(filter, trial, block)
+            #expect((found.certain > 0) == isFound && found.undecided <= irregular, "\(term)")
+        }
+    }
+
+    @Test func `a member's number is found in every spelling, and rules out other rows`() throws {
+        let spellings: [String] = [
+            "1200", "1200.00", "1.2e3", "12E+2", "120000e-2", "\"1200\"", "-1200", "0", "-0.0",
+            "0e1",
+            "0.05", "0.050", "5e-2", "12.5", "125e-1", "\"\\\"\",\"order\":12e2",
+        ]
+        let trial = try BlockTrial(seed: 1, count: 200) {
+            "[{\"order\":\($0 < spellings.count ? spellings[$0] : "7"),\"hash\":\"3e4\"}]"
+        }
+        let block: ColumnBlock = BlockTrial.open(trial.encoded)
+        let irregular: Int = try block.rows(with: .irregular).count
+        for operand in ["1200", "01200.0", "-1200", "0.050", "12.50", "1200e0", "1.2e3", "0"] {
+            let test: NoteMember.Test = .matches(TextPattern(parts: [Array(operand.utf8)]))
+            let member = try #require(NoteMember(path: [Array("order".utf8)], test: test))
+            var filter = EventFilter()
+            filter.require(.term(.member(member)))
+            let undecided: Int = try compare(filter, trial, block).undecided
+            if !["1.2e3", "0"].contains(operand) {
+                #expect(undecided <= spellings.count + irregular, "\(operand)")
+            }
+        }
+    }
+
     @Test func `the record decides for very long notes, and after many matches inside letters`()
         throws
     {

@@ -5,6 +5,27 @@ struct ZstandardTests {
     private let zstd: Zstandard = .init()
     private let text: [UInt8] = Array(String(repeating: "an audit event, ", count: 4_096).utf8)
 
+    @Test(arguments: [100, 4_096, 1 << 20])
+    func `a decoder gives a stream back in bounded pieces, and ends only with a frame`(
+        limit: Int
+    ) throws {
+        let frame: [UInt8] = zstd.compress(text)
+        let stream: [UInt8] = frame + frame
+        let decoder = ZstandardDecoder()
+        var output: [UInt8] = []
+        var longest: Int = 0
+        for offset in stream.indices {
+            decoder.append(stream[offset...offset])
+            var before: Int = output.count
+            while try decoder.read(limit: limit, into: &output) {
+                longest = max(longest, output.count - before)
+                before = output.count
+            }
+            #expect(decoder.isAtEnd == (offset + 1).isMultiple(of: frame.count))
+        }
+        #expect(output == text + text && longest <= limit)
+    }
+
     @Test func `a frame is smaller than its content, and gives it back`() {
         let frame: [UInt8] = zstd.compress(text)
         #expect(frame.count < text.count / 100)

@@ -125,10 +125,11 @@ extension Cluster {
         }
     }
 
-    mutating func propose(_ id: Int, byteCount: Int = 100) {
+    mutating func propose(_ id: Int, byteCount: Int = 100, isUrgent: Bool = true) {
         let core = self[id].core
         let position = LogPosition(term: core.term, index: core.lastPosition.index.next)
-        append(EntryDescriptor(position: position, byteCount: byteCount), on: id)
+        append(
+            EntryDescriptor(position: position, byteCount: byteCount), isUrgent: isUrgent, on: id)
     }
 
     /// The leader proposes an entry that sets the members; returns why not.
@@ -145,8 +146,8 @@ extension Cluster {
         return nil
     }
 
-    private mutating func append(_ entry: EntryDescriptor, on id: Int) {
-        input(id) { $0.propose(entry, now: $1, into: &$2) }
+    private mutating func append(_ entry: EntryDescriptor, isUrgent: Bool = true, on id: Int) {
+        input(id) { $0.propose(entry, isUrgent: isUrgent, now: $1, into: &$2) }
         self[id].writes.append(.append([entry], self[id].core.logMark))
     }
 

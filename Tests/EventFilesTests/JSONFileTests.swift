@@ -36,7 +36,7 @@ struct JSONFileTests {
             ["1 ! unescaped line break or control character in a string (column 8)", second])
         try expect("{\"a\":NaN}\n\(good)", ["1 ! invalid JSON at “N” (column 6)", second])
         try expect(
-            "[{\"a\":1,\"a\":2},\(good)]", ["1 ! duplicate member name (column 9)", "1 \(good)"])
+            "[{\"a\":1,\"a\":2},\(good)]", ["1 ! duplicate field name (column 9)", "1 \(good)"])
         try expect(
             "[\n  {\n    \"a\": {\n      \"b\" 1\n    }\n  },\n  \(good)\n]",
             ["2 ! invalid JSON at “1” (line 4, column 11)", "7 \(good)"])

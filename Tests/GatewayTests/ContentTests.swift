@@ -82,7 +82,7 @@ import Testing
         let request = Self.packed(as: coding)
         let answer = try Self.answer(request, &gateway)
         #expect(answer.string("status") == "invalid-content-type")
-        #expect(answer.text.contains("The Content-Encoding \(coding) is not taken"))
+        #expect(answer.text.contains("The Content-Encoding \(coding) is not accepted"))
         let headers = gateway.answer(request).headers
         #expect(headers.contains { "\($0.0): \($0.1)" == "Accept-Encoding: gzip" })
         // A wrong type says nothing about codings (RFC 9110 section 12.5.3).

@@ -128,7 +128,7 @@ struct OpenAPITests {
         #expect(Set(targets).count == targets.count)
         var schemas: [String: [UInt8]] = [:]
         for (name, schema) in routes.flatMap(\.namedResponses).flatMap(\.schema.components) {
-            let json = schema.json.jsonBytes
+            let json = schema.json(of: [name]).jsonBytes
             #expect(schemas.updateValue(json, forKey: name) ?? json == json, "\(name)")
         }
     }

@@ -1,4 +1,5 @@
 import Bytes
+import Crypto
 import JSON
 import PeerWire
 import Records
@@ -68,6 +69,41 @@ struct ProofArchiveTests {
         #expect(files.count > 6)
         let found = files.filter { $0.name.hasSuffix(".ndjson") }.map(\.contents).joined()
         #expect(found == String(repeating: lines, count: 100))
+    }
+
+    @Test(arguments: [0, 1, 15, 255] as [UInt64], [1, 16, 17, 700])
+    func `a long stretch of other events has leaves at its ends, and true subtrees between them`(
+        first: UInt64, count: Int
+    ) throws {
+        var archive = ProofArchive(
+            .init(version: "", madeAt: TestGateway.start, madeBy: "", request: []),
+            ofAdministration: false, proof: [], run: first..<(first + UInt64(count)))
+        var (leaf, tree, reader) = (Leaf(hash: SHA256()), TreeHash(), EvidenceReader())
+        var (hashes, output): ([Digest], [UInt8]) = ([], [])
+        for sequence in first..<(first + UInt64(count)) {
+            var (entry, line): ([UInt8], [UInt8]) = ([Leaf.format], [])
+            entry.append(littleEndian: sequence)
+            entry += [UInt8](repeating: 0, count: 40)
+            hashes.append(leaf.hash(entry: entry))
+            EvidenceRow.append(entry, of: Sequence(sequence), .other, to: &line)
+            archive.append(line.span, to: &output)
+        }
+        archive.finish(&output)
+        let lines: [EvidenceReader.Line] = try files(output)[2].contents.split(separator: "\n").map
+        {
+            let bytes: [UInt8] = Array($0.utf8)
+            return try reader.read(bytes.span)
+        }
+        var offset: Int = 0
+        for line in lines {
+            let end: Int = offset + Int(line.subtreeCount ?? 1)
+            #expect(line.reason == .other && line.sequence.value == first + UInt64(offset))
+            #expect(line.leafHash == tree.root(over: Array(hashes[offset..<end])))
+            offset = end
+        }
+        #expect(offset == count && lines.count <= 20)
+        #expect(lines.count { $0.subtreeCount == nil } == (count > 16 ? 2 : count))
+        #expect(lines.first?.subtreeCount == nil && lines.last?.subtreeCount == nil)
     }
 
     // MARK: What is asked for

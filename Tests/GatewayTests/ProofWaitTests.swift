@@ -114,6 +114,27 @@ import Transparency
         #expect(late.tick(signed: 0) == ["carry out"])
         #expect(gateway.step(&resumed, unsigned).first?.summary?.hasPrefix("respond") == true)
     }
+
+    @Test func `an export whose wait has run out says that it lacks events`() throws {
+        var gateway = TestGateway()
+        var request: TestRequest = .get("/v1/export?format=tar")
+        request.headers.append(("Prefer", "wait=1"))
+        /// Carries out `plan` while ten events are signed, and a later one is selected.
+        func outcome(of plan: RequestPlan) throws -> ExchangeAction? {
+            guard case .readLog(var reader) = plan else { throw Unexpected(plan: plan) }
+            let run: String = RunProof(first: 0, count: 10, outside: [], note: "").text
+            let proof = Fetched(id: 0, outcome: .found, bytes: Array(run.utf8))
+            _ = gateway.step(
+                &reader, .fetched(proof, .tree(.run(from: .zero, count: .max)), isSigning: true))
+            return gateway.step(&reader, .slice(ReplayDriver.slice([12], next: 13, end: 20))).first
+        }
+        let plan: RequestPlan = gateway.admit(request).admission
+        guard case .command(let record) = plan, let first = record.then,
+            case .awaitSignature(_, let resumed, _)? = try outcome(of: first),
+            case .carryOut(.readLog(let replay as ReplayPlan))? = try outcome(of: resumed)
+        else { throw Unexpected(plan: plan) }
+        #expect(replay.form.lacksUnsigned)
+    }
 }
 
 /// Proofs that wait for one witness.

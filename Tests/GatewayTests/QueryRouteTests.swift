@@ -145,7 +145,8 @@ struct QueryRouteTests {
         format: EventExport.Format
     ) {
         let token: String = TestGateway.application.text
-        var export = EventExport(format, ofAdministration: false)
+        var export: EventExport =
+            format == .parquet ? .init(parquetOf: .all) : .init(format, ofAdministration: false)
         export.query = RequestedQuery("a\nb \(token)", time: TestGateway.start)
         var output: [UInt8] = []
         export.finish(&output)

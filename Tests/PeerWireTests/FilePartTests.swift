@@ -18,6 +18,10 @@ struct FilePartTests {
     @Test func `questions for parts have their bytes`() throws {
         let questions: [(FetchItem, [UInt8])] = [
             (
+                .frame(SegmentName(firstIndex: LogIndex(3), generation: 6), number: 5),
+                [51, 3, 0, 0, 0, 0, 0, 0, 0, 6, 0, 0, 0, 5, 0, 0, 0]
+            ),
+            (
                 .manifestPart(from: 0x5_0000_0006),
                 [7, 0, 0, 0, 0, 0, 0, 0, 0, 6, 0, 0, 0, 5, 0, 0, 0]
             ),

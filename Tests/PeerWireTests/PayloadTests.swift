@@ -127,6 +127,7 @@ import Testing
         var request = SliceRequest(
             from: Sequence(2), until: nil, form: .export, byteLimit: 8, filter: EventFilter())
         (request.export.includesRemoved, request.export.listsRevisions) = (true, false)
+        request.export.isParquet = true
         (request.export.rowsFrom, request.export.revisionsFrom) = (Sequence(3), Sequence(4))
         request.check = MissingCheck(asOf: Sequence(9), seeksCompacted: false)
         request.fields = try RowFields(list: "posted,leaf_hash")

@@ -46,8 +46,9 @@ struct RecordedFramesTests {
         let kinds = Set(try Self.frames(of: version).map(\.kind))
         // The recorder causes no directory longer than a frame, no log that differs from the
         // majority's and no crash. Lease requests have replaced the uses of subscriptions.
+        // Stored rows came with protocol 11.
         let absent: Set<FrameKind> = [
-            .directoryPart, .sealRequest, .readCrashed, .subscriptionUses,
+            .directoryPart, .sealRequest, .readCrashed, .subscriptionUses, .storedRows,
         ]
         let known = Set((0...UInt8.max).compactMap { FrameKind(rawValue: $0) }).subtracting(absent)
         #expect(kinds == known)

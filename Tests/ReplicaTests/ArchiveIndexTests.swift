@@ -216,6 +216,41 @@ struct ArchiveIndexTests {
     }
 
     @Test(arguments: [false, true])
+    func `a slow estimate gives empty pages, and then the page that it would have given at once`(
+        endsBetweenRequests: Bool
+    ) throws {
+        var node = try node(events: 120)
+        node.maintainer.supersededStepBytes = 60 * 7
+        let order = CompactionOrder(policy: .latest, sealsFirst: true)
+        func page(from: UInt64, isSlow: Bool) throws -> CompactionEstimate {
+            node.ask(7, .estimate(order, from: from))
+            node.turn()
+            if isSlow {
+                node.now = node.now.advanced(byNanoseconds: EstimatePages.waitNanoseconds)
+                node.turn()
+            }
+            while !isSlow, !node.maintenance.isEmpty { _ = try node.round() }
+            guard case .estimate(let page)? = try node.clusterReplies().first?.outcome else {
+                Issue.record("no estimate from \(from)")
+                return CompactionEstimate()
+            }
+            return page
+        }
+        let expected: CompactionEstimate = try page(from: 0, isSlow: false)
+        var next: UInt64 = 0
+        for _ in 0..<2 {
+            let empty: CompactionEstimate = try page(from: next, isSlow: true)
+            #expect(empty.rows.isEmpty && empty.effect != nil && empty.next > next)
+            next = empty.next
+        }
+        if endsBetweenRequests { try append(120..<124, to: &node, batch: 1) }
+        while endsBetweenRequests, !node.maintenance.isEmpty { _ = try node.round() }
+        let found: CompactionEstimate = try page(from: next, isSlow: false)
+        #expect(found.rows.map(\.kept) == expected.rows.map(\.kept) && found.next > next)
+        #expect(EstimateCursor(found.next).place == expected.next)
+    }
+
+    @Test(arguments: [false, true])
     func `tables that a pass reads are removed behind it`(isGivenUp: Bool) throws {
         var node = try node(events: 120)
         let archive = node.replica.catalogue.archive

@@ -15,12 +15,12 @@ import TreeFiles
 /// The tree over all events, and the checkpoints that a leader of three proposes of it.
 struct TreeWatchTests {
     /// A leader that can sign, with 60 events, most of them in the archive.
-    private func leader(of members: Int = 3) throws -> ScriptedNode {
+    private func leader(of members: Int = 3, period: UInt64 = 20_000_000) throws -> ScriptedNode {
         let founded = try ScriptedNode.withArchive(members: members)
         var settings = founded.settings
         settings.signer = LogSigner(
             name: "log", secret: [UInt8](repeating: 1, count: Ed25519.keyByteCount))
-        (settings.treeNanoseconds, settings.checkpointNanoseconds) = (10_000_000, 20_000_000)
+        (settings.treeNanoseconds, settings.checkpointNanoseconds) = (10_000_000, period)
         var node = try ScriptedNode(on: SimulatedDisk(copying: founded.disk), settings: settings)
         try node.lead()
         node.acknowledge()
@@ -54,6 +54,30 @@ struct TreeWatchTests {
     private func tell(_ root: TreeRoot, of peer: UInt32, to node: inout ScriptedNode) throws {
         hear(root, of: peer, &node)
         _ = try grow(&node)
+    }
+
+    @Test func `a waiting request hastens one checkpoint, once a majority has its events`() throws {
+        var node = try leader(period: 3_600_000_000_000)
+        func post(_ number: Int, _ node: inout ScriptedNode) throws -> TreeRoot {
+            try node.submit(UInt64(100 + number), [.init(id: "more", note: number)])
+            return try grow(&node)
+        }
+        func request(_ node: inout ScriptedNode) {
+            let log: ReplicatedLog = node.replica.log
+            node.replica.tree.hasten(log, now: node.now)
+        }
+        let first = try grow(&node)
+        try tell(first, of: 2, to: &node)
+        try tell(try post(1, &node), of: 2, to: &node)
+        let awaited = try post(2, &node)
+        request(&node)
+        let later = try post(3, &node)
+        #expect(node.replica.ledger.checkpoint == first)
+        request(&node)
+        try tell(awaited, of: 2, to: &node)
+        #expect(node.replica.ledger.checkpoint == awaited)
+        try tell(later, of: 2, to: &node)
+        #expect(node.replica.ledger.checkpoint == awaited)
     }
 
     @Test func `a peer that is always ahead is compared all the same`() throws {

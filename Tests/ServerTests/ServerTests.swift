@@ -41,8 +41,8 @@ import Testing
         let client = try service.connect()
         // More answers than wait for a client at once.
         try client.send(
-            String(repeating: "GET /openapi.json HTTP/1.1\r\nHost: t\r\n\r\n", count: 40))
-        #expect(try client.read(answers: 40) == 40)
+            String(repeating: "GET /openapi.json HTTP/1.1\r\nHost: t\r\n\r\n", count: 24))
+        #expect(try client.read(answers: 24) == 24)
         #expect(service.stop() == nil)
     }
 

@@ -1,4 +1,5 @@
 import Bytes
+import Compression
 import Records
 import Testing
 
@@ -68,5 +69,11 @@ struct RemainsTests {
             ) { Array($0) == Array(id.utf8) }
             #expect(found == place)
         }
+    }
+
+    @Test func `the sections of a column file are searched decompressed`() {
+        let sections = [1, 2].map { n in Array((0..<900).map { "event-\(n * $0);" }.joined().utf8) }
+        let file = sections.flatMap { Zstandard().compress($0) } + Array("DAYBKCOL".utf8)
+        #expect(SecretCheck.sections(ofColumnFile: file) == sections[0] + sections[1])
     }
 }

@@ -1,4 +1,4 @@
-"""Crashes inside every operation on files (docs/internals/simulation.md)."""
+"""Crashes inside every operation on files (tools/simulator/README.md)."""
 
 from support.amounts import sample_begin
 from support.tools import numbers, run_tool

@@ -1,4 +1,4 @@
-"""All that three members of the consensus core can do, crashes included (docs/internals/model-check.md)."""
+"""All that three members of the consensus core can do, crashes included (tools/simulator/README.md)."""
 
 from support.tools import numbers, run_tool
 

@@ -71,7 +71,7 @@ struct DirectoryCommandTests {
                 + "user 1 (a@b.c) in y\nMAY  REACH\n")
         #expect(
             try text(two, isWhole: false)
-                == "user 1 (a@b.c) in x\na/b: yes, reach own\n\nuser 1 (a@b.c) in y\na/b: no. W\n")
+                == "user 1 (a@b.c) in x\na/b: yes, scope own\n\nuser 1 (a@b.c) in y\na/b: no. W\n")
         #expect(
             try text("\"applications\":[]", isWhole: true)
                 == "user a@b.c has no role in any application\n")

@@ -62,6 +62,20 @@ struct JoinArchiveTests {
         #expect(throws: CommandFailure.self) { try JoinArchive(tar([name: text])) }
     }
 
+    @Test func `the threat model lists all that an invitation yields`() throws {
+        let root = SmallFile.parent(of: SmallFile.parent(of: SmallFile.parent(of: #filePath)))
+        let page = try SmallFile.read("\(root)/docs/internals/threat-model.md", limit: 100_000)
+        let rows = String(decoding: page, as: UTF8.self).split(separator: "\n")
+            .drop { !$0.hasPrefix("| an invitation yields |") }.prefix { $0.hasPrefix("|") }
+        // Every second piece of a row stands between backticks.
+        let listed: [String] = rows.flatMap { row in
+            row.split(separator: "`").enumerated().filter { $0.offset % 2 == 1 }
+                .map { String($0.element) }
+        }
+        let flags: [String] = JoinArchive.groups.joined().map { "--\($0.name)" }
+        #expect(listed.sorted() == (JoinArchive.storeFiles + flags).sorted())
+    }
+
     @Test func `a cut archive is refused, and a changed one has no other names`() throws {
         let whole = tar(["settings/heartbeat": "a"])
         let names = try JoinArchive(whole).members.keys.sorted()

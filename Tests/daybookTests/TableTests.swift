@@ -14,4 +14,14 @@ struct TableTests {
             #expect(lines.allSatisfy { $0.count <= max(width, 5) }, "\(width)")
         }
     }
+
+    @Test func `a table in parts has its titles once, and its columns only widen`() {
+        var table = Table([("ID", .right), ("HOST", .left), ("ROLE", .left)])
+        table.append(["1", "zürich\t", "leader"])
+        #expect(table.drain() == "ID  HOST     ROLE\n 1  zürich\u{FFFD}  leader\n")
+        table.append(["100", "a", ""])
+        table.append(["2", "b", "\u{7F}"])
+        #expect(table.drain() == "100  a\n  2  b        \u{FFFD}\n")
+        #expect(table.drain() == "")
+    }
 }

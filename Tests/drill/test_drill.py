@@ -1,4 +1,4 @@
-"""Real processes in network namespaces, under the faults of cluster/scenarios (docs/internals/drill.md)."""
+"""Real processes in network namespaces, under the faults of cluster/scenarios (cluster/drill/README.md)."""
 
 import re
 from pathlib import Path

@@ -39,7 +39,7 @@ class Disk:
         unmount(self.path)
 
     def documented_room(self) -> int:
-        """The watermark, a segment and the largest index table (operating.md)."""
+        """The watermark, a segment and the largest index table (installing.md)."""
         return WATERMARK + self.largest("*.segment") + self.largest("*.index")
 
     def largest(self, pattern: str) -> int:

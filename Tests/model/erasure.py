@@ -72,10 +72,17 @@ def leftovers(world, directories):
 def find_texts(world, directories, texts) -> list[str]:
     """For each of the texts that a file has, a line that names both."""
     found = {}
+    live_ids = [unique_id.encode() for unique_id in world.model.events if unique_id not in texts]
     for path in (path for directory in directories for path in sorted(directory.rglob("*"))):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError):
             content = searchable_bytes(path)
-            held = [text for text in texts if any(form in content for form in spellings(path, text.encode()))]
+            # Column files have ids folded, so a live id can look like its removed twin there.
+            live = {form for unique_id in live_ids for form in spellings(path, unique_id)}
+            held = [
+                text
+                for text in texts
+                if any(form in content for form in spellings(path, text.encode()) - live)
+            ]
             found |= dict.fromkeys(held, path.relative_to(world.directory))
     return [f"{brief(text)} in {path}" for text, path in found.items()]
 

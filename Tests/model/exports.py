@@ -41,7 +41,7 @@ def is_invalid(given: dict, query: Query, form: str, resource: str) -> bool:
         or (form == "tar" and (only_newest or given.get("include_removed") or "count_from" in given))
         or ("columns" in given and (form != "csv" or resource == "administration"))
         or (form == "tar" and "as_of" in given)
-        or (form in ("tar", "json") and given.get("closing_row") is False)
+        or (form in ("tar", "json", "parquet") and given.get("closing_row") is False)
     )
 
 
@@ -98,6 +98,9 @@ def check_export(world, read):
     ranges, left_out["expired"] = expired_bounds(model, read, query, resource)
     if form == "csv":
         check_table(model, response.body, required, optional, left_out, ranges, given)
+    elif form == "parquet":
+        totals = check_parquet(response, required, optional, left_out, ranges)
+        gaps.check_period(totals, query, end is not None)
     elif given.get("closing_row") is False:
         compare_rows(model, horizon.check_ranges(response.lines, *ranges), required, optional)
     else:
@@ -118,9 +121,25 @@ def check_json(model, response, form: str, required, optional, left_out, ranges)
     *rows, last = response.lines if form == "ndjson" else (*response.json["events"], response.json)
     compare_rows(model, horizon.check_ranges(rows, *ranges), required, optional)
     expect(last["export"]["rows"], len(rows), "an export has wrong totals")
-    expect(last["export"].get("expired"), horizon.from_headers(response), "an export has two horizons")
+    check_removals(last["export"], response, left_out)
+
+
+def check_parquet(response, required, optional, left_out, ranges) -> dict:
+    """Returns the footer's totals. `cluster/reading/test_parquet.py` compares the rows with NDJSON."""
+    body: bytes = response.body
+    expect((body[:4], body[-4:]), (b"PAR1", b"PAR1"), "a Parquet file is not whole")
+    totals: dict = json.loads(body[body.rindex(b'{"export":') :].partition(b"\n")[0])["export"]
+    least, most = len(required) + bool(ranges[0]), len({*required, *optional, *ranges[1]})
+    if not least <= totals["rows"] <= most:
+        raise Violation("equal", "an export has wrong totals", f"{totals['rows']}, not {least} to {most}")
+    check_removals(totals, response, left_out)
+    return totals
+
+
+def check_removals(totals: dict, response, left_out) -> None:
+    expect(totals.get("expired"), horizon.from_headers(response), "an export has two horizons")
     for state, (least, most) in left_out.items():
-        if not least <= (count := ({"expired": 0} | last["export"]["left_out"])[state]) <= most:
+        if not least <= (count := ({"expired": 0} | totals["left_out"])[state]) <= most:
             detail = f"{count} {state}, expected {least} to {most}"
             raise Violation("equal", "an export miscounts what it leaves out", detail)
 

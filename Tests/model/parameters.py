@@ -152,9 +152,14 @@ PARAMETERS = {
         "format": one_of("ndjson", "cloudevents"),
     },
     "/v1/export": REPLAY
-    | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest", "history")}
+    | {"format": one_of("csv", "ndjson", "json", "parquet", "tar")}
+    | {"revisions": one_of("all", "newest", "history")}
     | {"complete": any_of(True, False, False), "omit_names": FLAG, "count_from": SEQUENCE}
-    | {"columns": one_of("outcome", "outcome,reason"), "as_of": AS_OF, "closing_row": any_of(True, False, False)},
+    | {
+        "columns": one_of("outcome", "outcome,reason"),
+        "as_of": AS_OF,
+        "closing_row": any_of(True, False, False),
+    },
     "/v1/sso": {"check": FLAG},
     "/v1/events/{unique_id}": CONSISTENCY | {"unique_id": UNIQUE_ID, "revision": REVISION, "history": FLAG},
     f"{EVENTS}/read": COMMON | {"unique_id": UNIQUE_ID, "revision": REVISION},
@@ -219,7 +224,11 @@ PARAMETERS = {
         "freed_bytes": SEQUENCE,
         "counted": FLAG,
     },
-    "/v1/recording-period": {"since": condition("since"), "before": condition("until_time"), "complete": FLAG},
+    "/v1/recording-period": {
+        "since": condition("since"),
+        "before": condition("until_time"),
+        "complete": FLAG,
+    },
     "/v1/holds": {"after": UNIQUE_ID},
     "/v1/case-holds/{name}": {"name": any_of("unknown", "é/1", "x" * 256), "from": SEQUENCE},
     "/v1/permissions": {

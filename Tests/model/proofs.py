@@ -123,10 +123,11 @@ def sequences_of(line: dict) -> range:
 
 
 def check_expired_lines(model: Model, lines: list[dict]) -> None:
-    """A tar calls only expired events so, and has the true roots of their subtrees."""
-    for line in (line for line in lines if line.get("left_out") == "expired"):
+    """A tar calls only expired events so, and has the true roots of all subtrees."""
+    for line in (line for line in lines if line.get("left_out") == "expired" or "subtree" in line):
         entries: list[Entry] = [model.log[sequence] for sequence in sequences_of(line)]
-        expect({entry.state for entry in entries}, {"expired"}, "a tar calls other events expired")
+        if line["left_out"] == "expired":
+            expect({entry.state for entry in entries}, {"expired"}, "a tar calls other events expired")
         if "subtree" in line:
             root: bytes = merkle_root(leaves(entries))
             expect(base64.b64decode(line["subtree"]), root, "a tar has a wrong subtree", "provable")

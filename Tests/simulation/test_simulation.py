@@ -1,4 +1,4 @@
-"""The simulator's seeds (docs/internals/simulation.md)."""
+"""The simulator's seeds (tools/simulator/README.md)."""
 
 import pytest
 from support.amounts import sample_begin

@@ -180,11 +180,16 @@ def test_long_tests_are_not_counted_as_selected(run_pytest):
     assert "/ 1 selected" in run_pytest(STEPS, "-k", "test_alone").stdout
 
 
-def test_each_rotating_file_exists_and_runs_once_in_a_period():
+def test_each_rotating_file_runs_once_in_a_period():
     rounds = [rotation.resting_files(number) for number in range(rotation.PERIOD)]
-    for pattern in rotation.PATTERNS:
-        runs = {sum(file not in resting for resting in rounds) for file in rotation.CLUSTER.glob(pattern)}
-        assert runs == {1}, pattern
+    assert {sum(file not in resting for resting in rounds) for file in rotation.rotating_files()} == {1}
+
+
+@pytest.mark.parametrize("area", rotation.CORE_AREAS)
+def test_no_file_of_a_core_area_rotates(area):
+    files = set(rotation.CLUSTER.glob(f"{area}/test_*.py"))
+    assert files
+    assert files.isdisjoint(rotation.rotating_files())
 
 
 def test_a_files_cost_includes_its_servers(run_pytest, tmp_path):

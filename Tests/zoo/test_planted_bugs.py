@@ -1,4 +1,4 @@
-"""The simulator finds the planted bugs (docs/internals/bug-zoo.md)."""
+"""The simulator finds the planted bugs (tools/simulator/README.md)."""
 
 import bug_zoo
 from support.tools import numbers, run_tool

@@ -1,4 +1,4 @@
-# Makes a new cluster on daybook-0 if that still has a store, while no host runs: docs/guides/containers.md#restore.
+# Makes a new cluster on daybook-0 if that still has a store, while no host runs: docs/guides/restore.md#in-containers.
 # For another host, change DAYBOOK_HOST_NAME and both claims.
 apiVersion: batch/v1
 kind: Job

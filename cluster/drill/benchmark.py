@@ -32,7 +32,7 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="tools/bench/lines",
         description="Compares catch-up and backup with plain TCP on a distant line, and counts elections "
-        "during an import. Needs root and tools/setup --drill. See docs/internals/drill.md.",
+        "during an import. Needs root and tools/setup --drill. See cluster/drill/README.md.",
         epilog=EXAMPLES,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )

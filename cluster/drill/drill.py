@@ -46,7 +46,7 @@ def parse(arguments):
     parser = argparse.ArgumentParser(
         prog="tools/drill", epilog=EXAMPLES, formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Runs whole clusters of real processes through failures of network, disk, "
-        "clock and process, and holds them to their promise. See docs/internals/drill.md.")
+        "clock and process, and holds them to their promise. See cluster/drill/README.md.")
     parser.add_argument("--scenario", action="append", default=[], metavar="NAME|FILE",
                         help="a scenario, again for more; default: all of cluster/scenarios")
     parser.add_argument("--seconds", type=int, default=grammar.LENGTH_SECONDS, metavar="S",

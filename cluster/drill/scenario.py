@@ -1,6 +1,6 @@
 """Scenarios: plain text to actions and back, and random ones drawn from a seed.
 
-The patterns below give the form of each line; docs/internals/drill.md explains what the lines do.
+The patterns below give the form of each line; cluster/drill/README.md explains what the lines do.
 """
 
 import dataclasses

@@ -24,7 +24,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Gateway {{ $labels.instance }} cannot take events.
+          summary: Gateway {{ $labels.instance }} cannot accept events.
           description: >-
             Acknowledged events are safe. New ones are refused, and are lost unless clients repeat
             them.
@@ -152,7 +152,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Gateway {{ $labels.instance }} does not reach node {{ $labels.node }}.
-          description: Other gateways do. This one takes no events while that node leads.
+          description: Other gateways do. This one accepts no events while that node leads.
           runbook_url: docs/guides/runbooks.md#a-link-is-down
 
       # However few entries it lacks.
@@ -176,7 +176,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The cluster does not survive the loss of another node.
-          description: Events are taken. `daybook doctor` says why. Stop no node meanwhile.
+          description: Events are accepted. `daybook doctor` says why. Stop no node meanwhile.
           runbook_url: docs/guides/runbooks.md#stop-a-node-for-maintenance
 
       # Somebody forgot to promote or to add the node that replaces another.
@@ -266,7 +266,7 @@ groups:
         annotations:
           summary: The disk of node {{ $labels.node }} is full.
           description: >-
-            Nothing is lost. But all nodes store the same, and the cluster takes no events once half
+            Nothing is lost. But all nodes store the same, and the cluster accepts no events once half
             of the disks are full.
           runbook_url: docs/guides/runbooks.md#a-full-disk
 
@@ -284,7 +284,7 @@ groups:
           summary: >-
             The disk of node {{ $labels.node }} has {{ humanize1024 $value }}B left: enough for less
             than a week, or for hours if this load lasts.
-          description: Nothing is lost. The node takes no events once its disk is full.
+          description: Nothing is lost. The node accepts no events once its disk is full.
           runbook_url: docs/guides/runbooks.md#a-full-disk
 
   - name: daybook-care

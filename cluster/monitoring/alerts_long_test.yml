@@ -75,7 +75,7 @@ tests:
               summary: >-
                 The disk of node 1 has 438.5kiB left: enough for less than a week, or for hours if
                 this load lasts.
-              description: Nothing is lost. The node takes no events once its disk is full.
+              description: Nothing is lost. The node accepts no events once its disk is full.
               runbook_url: docs/guides/runbooks.md#a-full-disk
 
   - name: a compaction without a majority; an erasure that waits

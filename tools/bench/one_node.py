@@ -95,13 +95,6 @@ class Node:
                     raise Failure(f"no event is taken within {seconds} s") from None
             time.sleep(0.002)
 
-    def anonymous_bytes(self):
-        with open(f"/proc/{self.process.pid}/status", encoding="utf-8") as file:
-            for line in file:
-                if line.startswith("RssAnon:"):
-                    return int(line.split()[1]) * 1024
-        raise Failure("the process has no memory")
-
     def stored_bytes(self):
         """Bytes of the segments before compression, and of all files on the disk."""
         data = os.path.join(self.directory, "node")

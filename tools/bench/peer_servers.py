@@ -2,10 +2,11 @@
 
 All answer when an event is durable on two of them: Redis with `appendfsync always` and WAIT 1, NATS
 JetStream with `sync_interval: always` and three replicas, PostgreSQL with one synchronous standby of two.
-nginx stores nothing: it answers 200 to the same request.
+redis-lua also does the work of a post, in peer_post.lua. nginx stores nothing: it answers 200 to the same request.
 """
 
 import contextlib
+import hashlib
 import itertools
 import json
 import os
@@ -37,15 +38,17 @@ def program(name: str, *places: str) -> str:
     return found
 
 
-def until(ready: Callable[[], bool], what: str) -> None:
-    deadline = time.monotonic() + START_SECONDS
+def until(
+    ready: Callable[[], bool], what: str, seconds: int = START_SECONDS, pause_seconds: float = 0.1
+) -> None:
+    deadline = time.monotonic() + seconds
     while True:
         with contextlib.suppress(OSError, ValueError, KeyError):
             if ready():
                 return
         if time.monotonic() > deadline:
-            raise Failure(f"{what} is not ready after {START_SECONDS} s")
-        time.sleep(0.1)
+            raise Failure(f"{what} is not ready after {seconds} s")
+        time.sleep(pause_seconds)
 
 
 def carry_out(
@@ -69,6 +72,11 @@ def carry_out(
         raise Failure(f"{Path(command[0]).name}: {(result.stderr or result.stdout).strip()}")
 
 
+def redis_command(*words: str | bytes | int) -> bytes:
+    parts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
+    return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
+
+
 class System:
     """Servers of one kind, on the ports from `port` on."""
 
@@ -83,6 +91,8 @@ class System:
         self.first_port = port
         self.port = port
         self.servers: list[subprocess.Popen[bytes]] = []
+        # The events that the load has posted to it.
+        self.event_count: int = 0
 
     @property
     def options(self) -> dict[str, str | int]:
@@ -148,12 +158,13 @@ class Daybook(System):
         # cluster/run finds its processes by this name.
         self.binary = self.directory / "daybook"
         self.binary.symlink_to(binary)
+        self.cluster_directory: Path = ROOT / ".cluster" / str(port)
         self.segment_count = 0
 
     def pause_seconds(self) -> float:
         """After a segment is archived, its columns and its compression may each wait for ten seconds."""
         before = self.segment_count
-        self.segment_count = len(list((ROOT / ".cluster" / str(self.port)).rglob("*.places")))
+        self.segment_count = len(list(self.cluster_directory.rglob("*.places")))
         return 11 if self.segment_count > before else 1
 
     def cluster(self, verb: str) -> None:
@@ -161,7 +172,7 @@ class Daybook(System):
         carry_out(ROOT / "cluster" / "run", verb, "--ports", str(self.port), environment=environment)
 
     def start(self) -> None:
-        if (ROOT / ".cluster" / str(self.port)).exists():
+        if self.cluster_directory.exists():
             raise Failure(f"there is a cluster on {self.port} already; choose other --ports")
         self.cluster("start")
 
@@ -172,7 +183,7 @@ class Daybook(System):
 
     @property
     def options(self) -> dict[str, str | int]:
-        return super().options | {"token-file": str(ROOT / ".cluster" / str(self.port) / "token")}
+        return super().options | {"token-file": str(self.cluster_directory / "token")}
 
     def variants(self, mode: str) -> dict[str, dict[str, str | int]]:
         rows = super().variants(mode)
@@ -181,6 +192,7 @@ class Daybook(System):
         return rows
 
     def stop(self) -> None:
+        super().stop()
         self.cluster("wipe")
 
 
@@ -196,9 +208,26 @@ class Redis(System):
                 *(server, "--port", str(self.port + node), "--bind", "127.0.0.1", "--save", ""),
                 *("--dir", self.directory / str(node), "--appendonly", "yes", "--appendfsync", "always"),
                 *("--repl-diskless-sync-delay", "0"),
+                # Nothing is deleted, so a rewrite of the file gains nothing. A replica that lags stays connected.
+                *("--auto-aof-rewrite-percentage", "0", "--client-output-buffer-limit", "replica 0 0 0"),
                 *(("--replicaof", f"127.0.0.1 {self.port}") if node else ()),
             )
         until(lambda: self.ask("INFO replication\r\n", r"(.*master_replid.*)").count("=online") == 2, "Redis")
+
+
+class RedisLua(Redis):
+    name = "redis-lua"
+    wire = "redis-lua"
+    modes = ("single", "bulk")
+
+    def start(self) -> None:
+        super().start()
+        function = redis_command("FUNCTION", "LOAD", Path(__file__).with_name("peer_post.lua").read_text())
+        # The token is also in load/Wire.swift.
+        token = redis_command("SADD", "tokens", hashlib.sha1(b"bench").hexdigest())
+        for command in (function, token):
+            if (reply := self.ask(command.decode(), r"(.*)\r\n")).startswith("-"):
+                raise Failure(f"Redis: {reply}")
 
 
 class Nats(System):
@@ -257,6 +286,9 @@ class PostgreSQL(System):
                 "unix_socket_directories": "",
                 "synchronous_standby_names": "ANY 1 (*)" if not node else "",
                 "max_connections": 400,
+                # The index stays in memory, and the log's size forces no checkpoint during a run.
+                "shared_buffers": "512MB",
+                "max_wal_size": "8GB",
             }
             options = [part for name, value in settings.items() for part in ("-c", f"{name}={value}")]
             self.run(self.program("postgres"), "-D", str(node), *options, user=self.account)
@@ -306,7 +338,7 @@ class Nginx(System):
         return super().options | {"token-file": str(self.directory / "nginx.conf")}
 
 
-PEERS: tuple[type[System], ...] = (Redis, Nats, PostgreSQL, Nginx)
+PEERS: tuple[type[System], ...] = (Redis, RedisLua, Nats, PostgreSQL, Nginx)
 
 
 @contextlib.contextmanager

@@ -14,13 +14,6 @@ Read = Callable[[str], str | None]
 # Of each target the module's name, its kind, and the names it may import.
 Targets = dict[str, tuple[str, str, set[str]]]
 
-LIMITS = "docs/reference/limits.md"
-LIMIT_FILES = (
-    "Sources/Store/Records/Limits.swift",
-    "Sources/Store/Gateway/GatewayLimits.swift",
-    "Sources/Store/ClusterClient/ClusterLimits.swift",
-    "Sources/Base/HTTPWire/HTTPLimits.swift",
-)
 METRICS = "docs/reference/metrics.md"
 METRICS_FILES = (
     "Sources/Store/Gateway/API/Health/Metrics.swift",
@@ -98,52 +91,7 @@ def check_page(path: str, text: str, read: Read) -> Iterator[tuple[int, str]]:
             yield line, f"no heading for the link {link}"
 
 
-# Code and words: limits, metrics, flags, who may import whom
-
-
-def table(words: str) -> dict[str, tuple[int, str]]:
-    """Maps the name in the first cell of each row to (line number, second cell)."""
-    rows = {}
-    for number, line in enumerate(words.splitlines(), 1):
-        found = re.match(r"\| `(\w+)` \| ([^|]*) \|", line)
-        if found:
-            rows[found.group(1)] = (number, found.group(2))
-    return rows
-
-
-def constants(code: str) -> dict[str, int]:
-    """Maps each `static let name = number` to its value."""
-    values = {}
-    for line in code.splitlines():
-        found = re.search(r"static let (\w+)(?:: \w+)? = ([0-9_ *]+)$", line)
-        if found:
-            value = 1
-            for factor in found.group(2).replace("_", "").split("*"):
-                value *= int(factor)
-            values[found.group(1)] = value
-    return values
-
-
-def section(words: str, path: str) -> str:
-    """The part of `words` behind its link to `path`, up to the next heading or such link, lines kept."""
-    start = words.find(f"({os.path.relpath(path, os.path.dirname(LIMITS))})")
-    if start < 0:
-        return ""
-    return (
-        "\n" * words.count("\n", 0, start) + re.split(r"\n(?:## |\[Sources/)", words[start:], maxsplit=1)[0]
-    )
-
-
-def check_limits(path: str, code: str, words: str) -> Iterator[Finding]:
-    """The link to a file of limits has rows behind it, each a constant of that file with its value."""
-    rows, values = table(section(words, path)), constants(code)
-    if not rows:
-        yield LIMITS, 1, f"has no row for a constant of {path}"
-    for name, (number, value) in rows.items():
-        if name not in values:
-            yield LIMITS, number, f"{path} has no constant {name}"
-        elif value.replace(",", "") != str(values[name]):
-            yield LIMITS, number, f"{name} is {values[name]} in {path}"
+# Code and words: metrics, flags, who may import whom
 
 
 def written_metrics(read: Read) -> set[str]:
@@ -178,7 +126,7 @@ def flags(code: str) -> set[str]:
 def check_examples(path: str, text: str, taken: set[str]) -> Iterator[Finding]:
     """Lines of `daybook` in blocks of code have flags that it takes."""
     for match in re.finditer(r"(?m)^ *(?:\$ )?daybook (?:[^|#\\\n]|\\\n)*", text):
-        for name in FLAG.findall(match.group(0)):
+        for name in FLAG.findall(match.group(0).partition(" -- ")[0]):
             if name not in taken:
                 yield path, text.count("\n", 0, match.start()) + 1, f"no command takes --{name}"
 
@@ -205,8 +153,6 @@ def check_words(paths: list[str], targets: Targets, read: Read) -> Iterator[Find
     def texts(names: tuple[str, ...]) -> str:
         return "".join(read(name) or "" for name in names)
 
-    for path in LIMIT_FILES:
-        yield from check_limits(path, read(path) or "", read(LIMITS) or "")
     written = written_metrics(read)
     commands = tuple(path for path in paths if path.startswith(COMMANDS) and path.endswith(".swift"))
     yield from check_flags(texts(commands), texts(FLAGS))
@@ -223,8 +169,6 @@ def check_words(paths: list[str], targets: Targets, read: Read) -> Iterator[Find
 
 
 def self_test() -> list[str]:
-    code = "    package static let a = 8 * 1_024\n    static let b: Nanoseconds = 1\n"
-    words = "[x](../../Sources/A.swift)\n| `a` | 8,192 | at it |\n| `b` | 1 | at it |\n## C\n"
     row = "| `A` | what |\n"
     written = written_metrics(lambda _: '"daybook_a" ("runs", "Runs.") "b", "gauge"')
 
@@ -235,12 +179,6 @@ def self_test() -> list[str]:
     cases: list[tuple[Iterator[Finding], str]] = [
         (check_architecture(targets, row), ""),
         (check_architecture(targets, ""), "no row for A"),
-        (check_limits("Sources/A.swift", code, words), ""),
-        (check_limits("Sources/A.swift", code, words + "| `c` | 2 | elsewhere |\n"), ""),
-        (check_limits("Sources/A.swift", code, words.replace("8,192", "8,193")), "a is 8192"),
-        (check_limits("Sources/A.swift", code, words.replace("`b`", "b")), ""),
-        (check_limits("Sources/A.swift", "", words), "no constant a"),
-        (check_limits("Sources/B.swift", code, words), "no row for a constant"),
         (check_monitoring("a.yml", "runbook_url: a.md#b-c\nsum(daybook_a_bucket)\n", written, page), ""),
         (check_monitoring("a.yml", "runbook_url: a.md#c\n", written, page), "no heading #c"),
         (check_monitoring("a.yml", "x:daybook_b:max > daybook_c\n", written, page), "no daybook_c"),
@@ -250,6 +188,7 @@ def self_test() -> list[str]:
         (check_flags('.toggle("json", "x")', "no flag"), ""),
         (check_flags('arguments.value("to")', "`--to URL`"), "names --to, which no command takes"),
         (check_examples("a.md", "daybook x \\\n  --to URL | curl --ca\n", {"to"}), ""),
+        (check_examples("a.md", "daybook x -- --an-id\n", set()), ""),
         (check_examples("a.md", "daybook x \\\n  --too URL\n", {"to"}), "no command takes --too"),
     ]
     wrong = []

@@ -9,6 +9,7 @@ import JSON
 import Ledger
 import Monitoring
 import PeerWire
+import Reading
 import Records
 import Times
 
@@ -17,7 +18,7 @@ enum Target: String, CaseIterable {
     case http, json, base64, time, cron, frames, gateway, queries, language, columns, index
     case export, tar, proof, line, removal
     case table, logs, state
-    case discovery, token, status, invitation, enrolment, bucket, piece
+    case discovery, token, status, invitation, enrolment, bucket, piece, parquet
 
     @MainActor private static let proofs: ProofTrial = .init()
     @MainActor private static let block: BlockTrial? = try? BlockTrial(seed: 2, count: 20)
@@ -42,6 +43,7 @@ enum Target: String, CaseIterable {
         case .discovery: ProviderTrial.discovery(input)
         case .token: ProviderTrial.token(input)
         case .piece: PieceTrial.run(input)
+        case .parquet: ParquetTrial.run(input)
         case .bucket: BucketTrial.run(input)
         case .index: IndexTarget.run(input)
         case .columns:
@@ -214,7 +216,7 @@ enum FrameTarget {
     private static let kinds: [FrameKind] = [
         .hello, .refusal, .voteRequest, .voteResponse, .appendRequest, .appendResponse, .timeoutNow,
         .fetch, .fetched, .compactionReport, .query, .command, .clusterCommand, .commandAnswer,
-        .status, .directory, .directoryChange, .clusterAnswer, .mailReports,
+        .status, .directory, .directoryChange, .clusterAnswer, .mailReports, .storedRows,
     ]
 
     private static func frames(_ pieces: [ArraySlice<UInt8>]) -> String {
@@ -244,6 +246,11 @@ enum FrameTarget {
             case .fetched: _ = try Fetched(range, span)
             case .compactionReport: _ = try CompactionReport(range, span)
             case .query: _ = try Query(range, span)
+            case .storedRows:
+                var leaf = Leaf(hash: SHA256())
+                let request = SliceRequest(
+                    from: .zero, until: nil, form: .rows, byteLimit: 4_096, filter: EventFilter())
+                _ = try StoredSlice(range, span).rendered(for: request, leaf: &leaf)
             case .command: _ = try CommandRequest(range, span)
             case .commandAnswer: _ = try CommandReply(range, span)
             case .clusterCommand: _ = try ClusterCommand(range, span)

@@ -1,4 +1,4 @@
-"""The help texts of the program, read into values: what man pages are made of."""
+"""The help texts of the program, read into values: what man pages and the reference are made of."""
 
 import json
 import re
@@ -21,6 +21,7 @@ class Flag:
     short: str
     """Such as -q; empty if it has none."""
     meaning: str
+    is_for_connection: bool
 
 
 @dataclass(frozen=True)
@@ -106,6 +107,7 @@ def read_command(name: str, text: str) -> Command:
     examples = lines.index("examples:")
     flags = next((number for number, line in enumerate(lines) if line in FLAG_HEADINGS), examples)
     rows = [FLAG_ROW.match(line) for line in lines[flags:examples] if line and line not in FLAG_HEADINGS]
+    connection = text.partition(f"\n{FLAG_HEADINGS[1]}\n")[2].splitlines()
     if None in rows:
         raise Failure(f"the help of `daybook {name}` has a flag that cannot be read")
     return Command(
@@ -113,6 +115,6 @@ def read_command(name: str, text: str) -> Command:
         summary=summary.removeprefix(f"daybook {name}: "),
         arguments=lines[usage].removeprefix(prefix).removesuffix("[FLAGS]").split(),
         description="\n".join(lines[usage + 1 : flags]).strip("\n").splitlines(),
-        flags=[Flag(row[1], row[2] or "", row[3] or "", row[4]) for row in rows if row],
+        flags=[Flag(row[1], row[2] or "", row[3] or "", row[4], row[0] in connection) for row in rows if row],
         examples=[line.removeprefix("  ") for line in lines[examples + 1 :] if line],
     )

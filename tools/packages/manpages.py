@@ -48,9 +48,8 @@ def paragraphs(lines: list[str]) -> list[str]:
         if shown:
             page += [*literal(shown), *([".PP"] if line else [])]
             shown = []
-        if line:
-            page.append(escaped(line))
-    return page
+        page.append(escaped(line) if line else ".PP")
+    return page[:-1]
 
 
 def synopsis(command: Command) -> list[str]:

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 int daybook_write_at(int descriptor, struct iovec *parts, int count, int64_t offset) {
@@ -96,8 +97,23 @@ static int convert(int result, const struct stat *from, struct daybook_file_stat
 }
 
 int daybook_file_status_at(int directory, const char *name, struct daybook_file_status *status) {
-    struct stat found;
+    // Once a file's times were asked for, Linux 6.13 and later give its next write a new timestamp,
+    // which a synced write may have to store too. So this asks for none.
+    const unsigned wanted =
+        STATX_TYPE | STATX_MODE | STATX_NLINK | STATX_UID | STATX_INO | STATX_SIZE;
     int at = directory < 0 ? AT_FDCWD : directory;
+    struct statx brief;
+    int result = statx(at, name, AT_NO_AUTOMOUNT, wanted, &brief);
+    if (result == 0 && (brief.stx_mask & wanted) == wanted) {
+        struct stat known = {
+            .st_dev = makedev(brief.stx_dev_major, brief.stx_dev_minor), .st_ino = brief.stx_ino,
+            .st_size = (off_t)brief.stx_size, .st_mode = brief.stx_mode,
+            .st_nlink = brief.stx_nlink, .st_uid = brief.stx_uid};
+        return convert(0, &known, status);
+    }
+    if (result < 0 && errno == ENOENT) return -ENOENT;
+    // Some sandboxes refuse statx.
+    struct stat found;
     return convert(fstatat(at, name, &found, 0), &found, status);
 }
 

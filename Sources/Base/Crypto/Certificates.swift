@@ -66,7 +66,8 @@ package enum CertificateAuthority {
         -> CertifiedKey
     {
         guard hasSigned(authority.certificate, authority: authority.certificate) else {
-            throw CertificateFailure("the authority", reason: "only its issuer can extend it")
+            throw CertificateFailure(
+                "the certificate authority", reason: "only its issuer can extend it")
         }
         let certificate = try Draft(pem: authority.certificate)
         if let webConstraints { try certificate.constrain(to: webConstraints) }
@@ -131,7 +132,8 @@ package enum CertificateAuthority {
                 authority.certificate, authority.certificate,
                 by: { own, _ in unsafe X509_check_ca(own.pointer) != 0 })
         else {
-            throw CertificateFailure("the certificate", reason: "it is not that of an authority")
+            throw CertificateFailure(
+                "the certificate", reason: "it is not that of a certificate authority")
         }
         let plain = CertifiedKey(
             certificate: authority.certificate, key: try OwnedKey(pem: authority.key).pem())
@@ -222,7 +224,7 @@ package enum CertificateAuthority {
         let read = unsafe withBIO(of: pem) { bio in
             unsafe PEM_read_bio_PrivateKey(bio, nil, nil, nil)
         }
-        guard let read = unsafe read else { throw CertificateFailure("the authority's key") }
+        guard let read = unsafe read else { throw CertificateFailure("the CA's key") }
         unsafe pointer = read
     }
 
@@ -242,7 +244,7 @@ package enum CertificateAuthority {
     init(pem: [UInt8]) throws(CertificateFailure) {
         let read = unsafe withBIO(of: pem) { bio in unsafe PEM_read_bio_X509(bio, nil, nil, nil) }
         guard let read = unsafe read else {
-            throw CertificateFailure("the authority's certificate")
+            throw CertificateFailure("the CA's certificate")
         }
         unsafe pointer = read
     }

@@ -20,7 +20,7 @@ package enum HTTPLimits {
     package static let trailerBytes = 4 * 1_024
     /// Bytes of later requests that wait. At it `wantsBytes` is false.
     package static let pipelinedBytes = 64 * 1_024
-    /// Bytes of output above which no further request is begun.
+    /// Bytes of a connection's unsent responses above which no further request is read.
     package static let pendingOutputBytes = 256 * 1_024
     /// Bytes that are read and dropped behind a refused request, so that the client can read the
     /// answer. At it the connection is closed.
@@ -30,18 +30,19 @@ package enum HTTPLimits {
     /// Bytes of capacity that an empty buffer keeps.
     package static let keptCapacity = 8 * 1_024
 
-    /// From a request's first byte to the end of its headers. At it: 408, closed.
+    /// Time from a request's first byte to the end of its headers, and for the TLS handshake. Then: 408,
+    /// closed.
     package static let headerTime: Nanoseconds = 10_000_000_000
-    /// Without a request. At it: closed.
+    /// Time without a request after which a connection is closed.
     package static let idleTime: Nanoseconds = 75_000_000_000
     /// How far a body may fall behind `bodyBytesPerSecond`, and so its longest pause. At it: 408,
     /// closed.
     package static let bodyTime: Nanoseconds = 60_000_000_000
     /// The lowest rate at which a body can arrive for as long as it takes.
     package static let bodyBytesPerSecond: UInt64 = 1_024
-    /// Without the peer taking a byte of the output. At it: closed, the output dropped.
+    /// Time in which a client reads nothing. The connection is then closed, and its output dropped.
     package static let writeTime: Nanoseconds = 60_000_000_000
-    /// Without progress of a body or of the output. At it: closed if others need its memory.
+    /// Time without progress of a body or response. The connection is then closed if others need its memory.
     package static let stallTime: Nanoseconds = 5_000_000_000
     /// For the drain behind a refused request. At it: closed.
     package static let drainTime: Nanoseconds = 5_000_000_000

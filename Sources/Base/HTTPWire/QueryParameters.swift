@@ -23,7 +23,7 @@ package enum QueryDefect: Error, Equatable, Sendable {
 
 /// The parameters of a query string (`a=b&c=d`), decoded; a plus sign is a space.
 package struct QueryParameters: Sendable {
-    /// Parameters of one query. More is a defect.
+    /// Parameters in a URL's query. More are refused.
     package static let countLimit = 100
 
     package struct Parameter: Equatable, Sendable {

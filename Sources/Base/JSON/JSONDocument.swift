@@ -7,7 +7,7 @@ import Bytes
 /// is reused: once its list has grown, parsing allocates nothing. Accessors take the bytes that
 /// were parsed; with other bytes they return nonsense or trap.
 package struct JSONDocument: Sendable {
-    /// Arrays and objects inside each other; one more is malformed.
+    /// Levels of arrays and objects in JSON. One more is malformed.
     package static let nestingLimit = 64
 
     package internal(set) var nodes: [JSONNode] = []

@@ -71,7 +71,7 @@ package struct JSONDefect: Error, Equatable, Sendable {
             case .invalidEscape: "invalid escape sequence"
             case .loneSurrogate: "unpaired surrogate"
             case .invalidNumber: "invalid number"
-            case .repeatedName: "duplicate member name"
+            case .repeatedName: "duplicate field name"
             case .nesting: "too deep nesting"
             case .tooManyValues: "too many values"
             }

@@ -159,6 +159,11 @@ package struct OutputFile: ~Copyable {
         }
     }
 
+    /// Deletes `PATH.part`, if `finish` has not given it its name.
+    package func discardUnfinished() {
+        if let finalPath { _ = unsafe unlink(Self.part(finalPath)) }
+    }
+
     /// Makes a file durable; of standard output nothing is promised.
     package mutating func finish() throws(SystemError) {
         guard isFile else { return }

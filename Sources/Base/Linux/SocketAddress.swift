@@ -7,7 +7,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     /// A `sockaddr`.
     let bytes: [UInt8]
 
-    /// Addresses of one name that are taken; the rest is left out.
+    /// Addresses of one name that are used. The rest is left out.
     package static let limit = 16
 
     private init(description: String, bytes: [UInt8]) {

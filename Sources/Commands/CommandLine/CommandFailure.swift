@@ -1,6 +1,6 @@
 package import Linux
 
-/// How the process ends (docs/reference/cli.md).
+/// How the process ends (docs/reference/errors.md).
 package enum ExitCode: Int32, Sendable {
     case done = 0
     /// The service refused, or some events are not recorded.

@@ -84,7 +84,7 @@ struct Spool: Sendable {
             let bytes = files.reduce(body.count) { $0 + $1.bytes }
             guard files.count < Self.fileLimit, bytes <= byteLimit else {
                 let limits = "\(byteLimit) bytes and \(Self.fileLimit) files"
-                throw DaybookError(.spool, "the spool \(folder) is full: it takes \(limits)")
+                throw DaybookError(.spool, "the spool \(folder) is full: its limit is \(limits)")
             }
             let now = UInt64(max(0, Date().timeIntervalSince1970 * 1e9))
             let stamp = files.reduce(now) { max($0, $1.stamp + 1) }

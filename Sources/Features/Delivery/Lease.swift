@@ -8,6 +8,10 @@ package import Records
 
 /// One gateway's side of a lease: when to ask for it, and how long it may be relied on. The leader
 /// confirms each renewal with a grant.
+///
+/// The holder deducts 1 s from the term for clock drift. The monotonic clock stops while a machine is
+/// suspended, so a gateway that wakes can make one more attempt, which causes duplicates and loses
+/// nothing.
 package struct Lease: Sendable {
     /// Between two requests.
     package static let requestNanoseconds: UInt64 = 1_000_000_000

@@ -109,7 +109,7 @@ struct EventCompletion {
     }
 
     var warnings: [String] {
-        (unseen ?? []).map { "the events have no member \($0.abbreviated)" }
+        (unseen ?? []).map { "the events have no field \($0.abbreviated)" }
     }
 
     /// See `EventFile.objection`.
@@ -118,8 +118,8 @@ struct EventCompletion {
             let path = unseen?.first(where: { $0.contains(".") && omitted.contains(ColumnKey($0)) })
         {
             return
-                "has no member \(path.abbreviated) to leave out: a nested one is left out only with "
-                + "the member that holds it"
+                "has no field \(path.abbreviated) to leave out: a nested one is left out only with "
+                + "the field that holds it"
         }
         if let text = durationWithoutUnit {
             return "has durations without a unit, such as \(text). Replace duration in --columns "

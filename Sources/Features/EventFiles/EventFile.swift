@@ -94,12 +94,12 @@ package struct EventFile {
         case table(TableEvents)
     }
 
-    /// The bytes by which encoding, form and header are judged.
+    /// Bytes by which `append` judges a file's encoding, format and header.
     package static let headBytes = 64 * 1_024
-    /// Maximum size of an event as it is sent. A longer one is refused: no gateway takes it.
+    /// Bytes of an event for `append`, as it is sent. A longer one is refused: no gateway accepts it.
     package static let eventBytes = 1_024 * 1_024
     static let tooLong = "longer than \(eventBytes) bytes"
-    /// How far the end of an event or row is looked for. Beyond it, reading stops with an error.
+    /// Bytes in which `append` looks for the end of an event or row. Beyond it the import stops.
     package static let endlessBytes = 64 * 1_024 * 1_024
     static let unfinished = "the file ends within this event"
     static let noCharacter = "invalid character for the file's encoding: see --encoding"
@@ -365,7 +365,7 @@ package struct EventFile {
         if let error = advisor.checkJSON(sample, options, member) { throw error }
         if let member { remarks.append("only the objects under \(member) are read") }
         if case .inOrder? = options.columns {
-            firstObjection = "is JSON, for which --columns needs FIELD=MEMBER"
+            firstObjection = "is JSON, for which --columns needs FIELD=JSON_FIELD"
         }
         text.read(to: start)
         return JSONEvents(options, isWrapped: wrapped != nil, isKeyed: keyedStart != nil)

@@ -316,7 +316,7 @@ struct JSONEvents {
         case .controlCharacter: return "unescaped line break or control character in a string"
         case .invalidEscape, .loneSurrogate: return "invalid escape sequence in a string"
         case .invalidNumber: return "invalid number"
-        case .repeatedName: return "duplicate member name"
+        case .repeatedName: return "duplicate field name"
         case .nesting, .tooManyValues: return "too many values, or nested too deeply"
         }
     }

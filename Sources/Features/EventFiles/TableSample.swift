@@ -10,7 +10,7 @@ package struct TableSample {
         package init(cells: [String], end: Int) { (self.cells, self.end) = (cells, end) }
     }
 
-    /// Rows among which the header is looked for: titles may stand above it.
+    /// Rows among which `append` looks for a table's header: titles may stand above it.
     package static let headerRows: Int = 20
 
     private let text: TextWindow

@@ -1,16 +1,18 @@
 import Bytes
 import JSON
 import PeerWire
-import Records
+package import Records
 
 /// Writes rows, as nodes tell them, into a file for people and other programs. Its end says what the file
 /// holds, so that one which broke off does not look whole.
 package struct EventExport: Sendable {
-    package enum Format: String, CaseIterable, Sendable { case csv, ndjson, json }
+    package enum Format: String, CaseIterable, Sendable { case csv, ndjson, json, parquet }
     /// Says why a run failed, from its notes and the index of the one that decided its outcome.
     package typealias ReasonReader = @Sendable (_ notes: [UInt8], _ index: Int) -> String
+    /// Gives a writer's name, or an empty one, for the places of its id and application in a `ParquetPart`.
+    package typealias WriterName = (_ id: Range<Int>, _ application: Range<Int>) -> String
 
-    /// Rows of events in a table: with the header and the end as many as Excel and LibreOffice take.
+    /// Events in a CSV export, so that Excel and LibreOffice can open it. It then names the next file's `from`.
     static let sheetRows: UInt64 = 1_048_574
 
     package let format: Format
@@ -24,6 +26,8 @@ package struct EventExport: Sendable {
     /// False if a table or NDJSON has only events. The transport must then show a break.
     package let hasClosingRow: Bool
     private var sheet: EventSheet
+    /// nil for other formats.
+    private var parquet: ParquetFile?
     private var hasBegun = false
     package private(set) var rowCount: UInt64 = 0
     package private(set) var firstSequence: UInt64?
@@ -58,6 +62,12 @@ package struct EventExport: Sendable {
         )
     }
 
+    /// A Parquet file. It takes parts instead of rows.
+    package init(parquetOf resources: EventFilter.Resources) {
+        self.init(.parquet, ofAdministration: resources == .administration)
+        parquet = ParquetFile(resources)
+    }
+
     /// A table inside a tar. Verifiers, also released ones, rebuild it and compare the bytes, so its
     /// cells never change: only the start of a text is guarded against formulas.
     static func proofTable(ofAdministration: Bool) -> EventExport {
@@ -79,7 +89,38 @@ package struct EventExport: Sendable {
         case .csv: "text/csv; charset=utf-8; header=present"
         case .ndjson: "application/x-ndjson"
         case .json: "application/json; charset=utf-8"
+        case .parquet: "application/vnd.apache.parquet"
         }
+    }
+
+    /// Bytes that it keeps until there are more.
+    package var heldBytes: Int { parquet?.heldBytes ?? 0 }
+
+    /// Appends a `ParquetPart`, which may be empty. Returns why the file cannot be continued, or nil.
+    package mutating func append(
+        part: Span<UInt8>, name: WriterName, compress: ParquetPart.Compressor,
+        to output: inout [UInt8]
+    )
+        -> StaticString?
+    {
+        begin(&output)
+        guard !part.isEmpty else { return nil }
+        guard parquet?.isFull == false else {
+            return "the file has reached its limit of about 125 GiB; export shorter periods"
+        }
+        guard let rows = try? parquet?.append(part, name: name, compress: compress, to: &output)
+        else {
+            return "a node sent malformed pages"
+        }
+        rowCount += UInt64(rows.count)
+        (firstSequence, lastSequence) = (firstSequence ?? rows.first, rows.last)
+        return nil
+    }
+
+    /// Appends bytes that show a reader of Parquet that the export goes on.
+    package mutating func keepAlive(_ output: inout [UInt8]) {
+        begin(&output)
+        parquet?.keepAlive(&output)
     }
 
     /// Appends rows, each ended by a line feed, until one has no room. Returns the bytes of those that had.
@@ -113,6 +154,7 @@ package struct EventExport: Sendable {
         switch format {
         case .csv: output += sheet.header
         case .ndjson: break
+        case .parquet: parquet?.begin(&output)
         case .json: JSONWriter.appendRaw("{\"events\":[", to: &output)
         }
     }
@@ -120,6 +162,7 @@ package struct EventExport: Sendable {
     private mutating func append(row: Span<UInt8>, to output: inout [UInt8]) {
         switch format {
         case .csv: sheet.append(row, to: &output)
+        case .parquet: preconditionFailure("a row in JSON for a Parquet file")
         case .ndjson:
             output.append(row)
             output.append(0x0A)
@@ -145,6 +188,13 @@ package struct EventExport: Sendable {
         return parts.isEmpty ? nil : parts.joined(separator: "; ")
     }
 
+    /// The warning, and what the counts of missing rows do not cover.
+    package var caveats: [String] {
+        [warning, countsErasures ? nil : "erasures are not counted for this reader"].compactMap {
+            $0
+        }
+    }
+
     /// Appends the end.
     package mutating func finish(_ output: inout [UInt8]) {
         begin(&output)
@@ -152,6 +202,9 @@ package struct EventExport: Sendable {
         switch format {
         case .csv: sheet.append(line: Array(summary.utf8), to: &output)
         case .ndjson: output += JSONObject(["export": totals]).jsonLine
+        case .parquet:
+            let closingRow: [UInt8] = JSONObject(["export": totals]).jsonLine
+            parquet?.finish(closingRow: closingRow, &output)
         case .json: output += "\n],\"export\":\(totals.jsonText)}\n".utf8
         }
     }
@@ -185,8 +238,7 @@ package struct EventExport: Sendable {
         if changed > 0 {
             text += "; texts changed for spreadsheets: \(changed), of these cut: \(cut)"
         }
-        if let warning { text += "; \(warning)" }
-        if !countsErasures { text += "; erasures are not counted for this reader" }
+        for caveat in caveats { text += "; \(caveat)" }
         if let next { text += "; the next file begins with from=\(next)" }
         if let query, !query.text.isEmpty { text += "; \(query.statement)" }
         return text

@@ -8,6 +8,8 @@ import Tar
 package struct ProofArchive: Sendable {
     /// Bytes of lines of a part, at least, but for the last.
     static let partBytes = 4 * 1_024 * 1_024
+    /// A part also ends after so many sequences, so that a reader of few events does not time out.
+    static let partSequences: UInt64 = 1 << 20
     package static let proofName = "proof.txt"
 
     /// Metadata about the export, which no proof covers.
@@ -36,6 +38,9 @@ package struct ProofArchive: Sendable {
     package var mentionsExpiry: Bool = false
     private var hasBegun = false
     private var lines: [UInt8] = []
+    private var stretch: OtherStretch = .init()
+    /// The first sequence of the current part.
+    private var partStart: UInt64
     private var sheet: EventExport
     private var table: [UInt8] = []
     private var partCount = 0
@@ -54,7 +59,7 @@ package struct ProofArchive: Sendable {
         removals: RemovalProofs? = nil
     ) {
         self.run = run
-        next = run.lowerBound
+        (next, partStart) = (run.lowerBound, run.lowerBound)
         self.removals = removals
         self.origin = origin
         self.ofAdministration = ofAdministration
@@ -76,7 +81,16 @@ package struct ProofArchive: Sendable {
         while start < rows.count {
             let end = min(rows.lineFeed(from: start, end: rows.count) + 1, rows.count)
             let line = rows.extracting(start..<end)
-            if let reason = Self.reason(line) {
+            start = end
+            let reason: EvidenceRow.Reason? = Self.reason(line)
+            if reason == .other, !isComplete, let entry = Self.leafEntry(line) {
+                stretch.append(entry, of: Sequence(next))
+                leftOut[.other, default: 0] += 1
+                next += 1
+                continue
+            }
+            stretch.finish(&lines)
+            if let reason {
                 if let subtree = Self.subtree(line) {
                     append(subtree: line, subtree)
                 } else {
@@ -85,9 +99,10 @@ package struct ProofArchive: Sendable {
             } else {
                 append(event: line)
             }
-            start = end
         }
-        if lines.count >= Self.partBytes { endPart(&output) }
+        if lines.count >= Self.partBytes || next - partStart >= Self.partSequences {
+            endPart(&output)
+        }
     }
 
     private mutating func append(event line: Span<UInt8>) {
@@ -154,8 +169,16 @@ package struct ProofArchive: Sendable {
         return first.value..<max(first.value, first.value &+ count)
     }
 
+    /// The leaf entry of a left-out line, which ends with 68 characters of Base64, `"}` and a line feed.
+    private static func leafEntry(_ line: Span<UInt8>) -> [UInt8]? {
+        let entry: [UInt8]? = Base64.decode(line.extracting(last: 71).extracting(droppingLast: 3))
+        return entry?.count == Leaf.entryByteCount ? entry : nil
+    }
+
     private static let countOpening: [UInt8] = Array(",\"count\":".utf8)
     private static let leftOutOpening: [UInt8] = Array("{\"left_out\":\"".utf8)
+    private static let reasonOpenings: [(reason: EvidenceRow.Reason, bytes: [UInt8])] =
+        EvidenceRow.Reason.allCases.map { ($0, leftOutOpening + "\($0.rawValue)\"".utf8) }
     private static let administrationOpening: [UInt8] = Array("{\"action\":".utf8)
 
     private static func reason(_ line: Span<UInt8>) -> EvidenceRow.Reason? {
@@ -163,8 +186,9 @@ package struct ProofArchive: Sendable {
         guard line.count > opening.count, line.equals(opening.span, in: 0..<opening.count) else {
             return nil
         }
-        let word = line.copy(opening.count..<line.count).prefix { $0 != UInt8(ascii: "\"") }
-        return EvidenceRow.Reason(rawValue: String(decoding: word, as: UTF8.self))
+        return reasonOpenings.first {
+            line.count > $0.bytes.count && line.equals($0.bytes.span, in: 0..<$0.bytes.count)
+        }?.reason
     }
 
     /// The table of a part's lines, as a person reads them.
@@ -196,6 +220,9 @@ package struct ProofArchive: Sendable {
         guard !hasBegun else { return }
         hasBegun = true
         var readme: String = isComplete ? ExportReadme.complete : ExportReadme.standard
+        if !isComplete, run.upperBound - run.lowerBound > OtherStretch.leafLimit {
+            readme += ExportReadme.stretches
+        }
         if mentionsExpiry { readme += ExportReadme.expiry }
         append(Array(readme.utf8), named: ExportReadme.name, to: &output)
         append(proof, named: Self.proofName, to: &output)
@@ -210,6 +237,9 @@ package struct ProofArchive: Sendable {
     }
 
     private mutating func endPart(_ output: inout [UInt8]) {
+        stretch.finish(&lines)
+        guard !lines.isEmpty else { return }
+        partStart = next
         partCount += 1
         let number: String = Self.padded(partCount)
         sheet.finish(&table)
@@ -226,7 +256,7 @@ package struct ProofArchive: Sendable {
 
     package mutating func finish(_ output: inout [UInt8]) {
         begin(&output)
-        if !lines.isEmpty { endPart(&output) }
+        endPart(&output)
         append(manifest, named: "manifest.json", to: &output)
         output += TarWriter.end
     }

@@ -3,7 +3,7 @@ import Bytes
 /// Writes cells as Excel and LibreOffice open them without harm (RFC 4180): texts in quotes, numbers and
 /// times without.
 struct SheetCells {
-    /// UTF-16 code units of a text. Excel takes 32,767.
+    /// UTF-16 code units in a cell of a CSV export; Excel accepts 32,767. A longer text is cut.
     static let characterLimit = 32_000
 
     /// Whether signs inside a text get an apostrophe too (`FormulaSigns.innerOffsets`).

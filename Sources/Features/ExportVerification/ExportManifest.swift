@@ -6,7 +6,7 @@ package import Records
 /// `manifest.json` of an export. Nobody signs it, so it proves nothing: it only must not contradict
 /// the lines, and it says which ends the export should have.
 package struct ExportManifest: Sendable {
-    /// Bytes of the file; a longer one is refused. Its request comes from one URL.
+    /// Bytes of an export's manifest; a longer one is refused. Its request comes from one URL.
     static let byteLimit: Int = 1_024 * 1_024
 
     /// The values of the request by the bytes of their names.

@@ -18,7 +18,7 @@ package struct ExportVerifier {
     private static let earlierReadmes: [String] = [
         "ff93e37b56651cd46ae98b193229972ca93711ff1223594bf92f26b765ce3ca3"
     ]
-    /// Bytes of README.txt and of proof.txt; a longer one is refused.
+    /// Bytes of an export's README.txt and proof.txt; a longer one is refused.
     private static let textBytes: Int = 128 * 1_024
 
     private var tar: TarReader
@@ -186,8 +186,12 @@ package struct ExportVerifier {
     }
 
     private func knows(readme: [UInt8]) -> Bool {
-        let text: String = layout == .complete ? ExportReadme.complete : ExportReadme.standard
-        return [text, text + ExportReadme.expiry].contains { readme.elementsEqual($0.utf8) }
+        let texts: [String] =
+            layout == .complete
+            ? [ExportReadme.complete]
+            : [ExportReadme.standard, ExportReadme.standard + ExportReadme.stretches]
+        let known: [String] = texts + texts.map { $0 + ExportReadme.expiry }
+        return known.contains { readme.elementsEqual($0.utf8) }
             || layout != .complete
                 && Self.earlierReadmes.contains(Hex.encode(SHA256().hash(readme)))
     }

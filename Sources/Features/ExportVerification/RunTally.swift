@@ -45,7 +45,9 @@ struct RunTally {
         guard line.sequence.value == sequence else {
             throw ProofError("event \(sequence) is missing")
         }
-        if let count = line.subtreeCount { return try addSubtree(count, removals) }
+        if let count = line.subtreeCount, let reason = line.reason {
+            return try addSubtree(count, reason, removals)
+        }
         guard times?.upperBound ?? time <= time else {
             throw ProofError("event \(sequence) was recorded before the event that precedes it")
         }
@@ -64,13 +66,16 @@ struct RunTally {
         confirm(reason, of: sequence, removals)
     }
 
-    private mutating func addSubtree(_ count: UInt64, _ removals: ProvenRemovals) throws(ProofError)
-    {
+    private mutating func addSubtree(
+        _ count: UInt64, _ reason: EvidenceRow.Reason, _ removals: ProvenRemovals
+    ) throws(ProofError) {
         guard count <= run.upperBound - next else {
             throw ProofError("it has more than its proof says")
         }
-        for sequence in next..<(next + count) { confirm(.expired, of: sequence, removals) }
-        leftOut[.expired, default: 0] += count
+        if reason == .expired {
+            for sequence in next..<(next + count) { confirm(reason, of: sequence, removals) }
+        }
+        leftOut[reason, default: 0] += count
         next += count
         hasInside = true
     }

@@ -7,7 +7,8 @@ package typealias ByteSource = (_ bytes: inout [UInt8], _ limit: Int) throws(Pro
 /// Reads the members of a tar in an order that the caller dictates. It accepts only what every `tar`
 /// program unpacks alike: plain files, and zeros between and after them.
 package struct TarReader {
-    /// Bytes of one member; a longer one is refused. A gateway writes about 4 MiB of lines into one.
+    /// Bytes of one file in an export for `verify`; a longer one is refused. A gateway writes about 4 MiB of
+    /// lines into one.
     package static let memberBytes: Int = 64 * 1_024 * 1_024
     /// Zeros after the last member, with which `tar` fills its last record; more are refused.
     private static let trailerBytes: Int = 1_024 * 1_024

@@ -2,7 +2,7 @@ import Bytes
 import Records
 import Transparency
 
-/// States what an export proves and does not prove, in the words of docs/reference/verdicts.md.
+/// States what an export proves and does not prove, in the words of docs/guides/proofs.md.
 package struct Verdict {
     let signed: TrustedKeys.Verified
     let tally: RunTally

@@ -4,9 +4,11 @@ package enum CollectLimits {
     package static let lineBytes: Int = 64 * 1_024
     /// Lines without a time that continue one message. Further ones are not understood.
     package static let continuationLines: Int = 50
-    /// Schedules that are remembered. Beyond it, the quarter that was idle longest is forgotten.
+    /// Schedules that are remembered. Beyond it, the quarter that was idle longest is forgotten, and its runs
+    /// stay running.
     package static let schedules: Int = 10_000
-    /// Open sessions of Perform Script on Server. Beyond it, the oldest quarter is forgotten.
+    /// Open sessions of Perform Script on Server. Beyond it, the oldest quarter is forgotten, and its runs stay
+    /// running.
     package static let sessions: Int = 10_000
     /// Schedules of one script and file that share their due times. Further ones keep their own.
     package static let schedulesOfScript: Int = 64
@@ -14,8 +16,8 @@ package enum CollectLimits {
     package static let steps: Int = 20
     /// Bytes of a step error's file, script and step, and of an error's text. Longer texts are cut.
     package static let stepTextBytes: Int = 300
-    /// The newest entries, among which a late line is still sorted in. An older line is applied
-    /// as it arrives.
+    /// The newest lines, among which a late line is still sorted in. An older line is applied as it arrives,
+    /// and may add no details to its run.
     package static let recentEntries: Int = 2_000
     /// Lines that are not understood and are shown, in each read. Further ones are only counted.
     package static let shownLines: Int = 10
@@ -25,6 +27,13 @@ package enum CollectLimits {
 }
 
 /// The message ids of FileMaker Server that the collector reads.
+///
+/// - 148 starts a scheduled run; 689 names its script, and the first 94 its file and account.
+/// - 150 ends it as ok, and 644 as failed unless `--ignore-errors` has the code. 152, 691, 732 and other
+///   errors about a schedule or backup fail it, even if it completed in the minute before.
+/// - Another 148, or 486, 490 or 760, shows that an open run is lost.
+/// - 645 adds a step error. 126 sets the due time, and 675 removes it.
+/// - 638, 22 and 30 start, end and lose a run of Perform Script on Server.
 enum MessageID {
     static let disconnected: Int = 22
     static let notResponding: Int = 30

@@ -126,7 +126,7 @@ struct JSONGuess {
             }
             guard let name = meant?.0 else { continue }
             return UnreadableFile(
-                "has no member \(assignment.column.abbreviated): did you mean \(name.abbreviated)?")
+                "has no field \(assignment.column.abbreviated): did you mean \(name.abbreviated)?")
         }
         return nil
     }

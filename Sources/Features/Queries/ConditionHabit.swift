@@ -139,7 +139,7 @@ struct ConditionHabit {
             let field = QueryField(name: value)
             let isKnown = field != nil || value.hasPrefix("notes.") || value == "stop_time"
             let target = isKnown ? value : "notes.\(value)"
-            if !isKnown { doubt = "there is no field \(value), but notes can have such a member" }
+            if !isKnown { doubt = "there is no field \(value), but the notes can have one" }
             let presence =
                 value == "stop_time"
                 ? ValueHabit.finished
@@ -202,7 +202,7 @@ struct ConditionHabit {
             let field = QueryField(name: target),
             !isNumber || [.started, .recorded, .duration].contains(field)
         else { return false }
-        doubt = "there is no field \(name), and a member of the notes is notes.\(name)"
+        doubt = "there is no field \(name), and a field of the notes is notes.\(name)"
         guard translate(target, field, relation), isValid else { return false }
         let now = Timestamp(microseconds: 1 << 51)
         if openedGroup == nil {
@@ -219,7 +219,7 @@ struct ConditionHabit {
             translate("notes.\(name)", .member(path: []), relation), isValid
         else { return false }
         if relation.isSpaced || relation.isSentence || openedGroup != nil {
-            doubt = "\(name) was read as a word: a member of the notes is notes.\(name)"
+            doubt = "\(name) was read as a word: a field of the notes is notes.\(name)"
         } else if [.colon, .equal].contains(relation.kind), !relation.isNegated, doubt == nil {
             // `user:ann` is an error, which has its own suggestion.
             guard (try? EventQuery(parsing: typed, now: nil, times: TimeReading())) != nil else {

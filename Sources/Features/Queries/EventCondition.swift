@@ -26,19 +26,19 @@ package struct EventCondition: Sendable {
     }
 
     package static let all: [EventCondition] = [
-        .init("unique_id", .value(.uniqueID), "exactly this value"),
-        .init("script_name", .value(.scriptName), "exactly this value"),
-        .init("host_name", .value(.hostName), "exactly this value"),
-        .init("file_name", .value(.fileName), "exactly this value"),
+        .init("unique_id", .value(.uniqueID), "only events of exactly this id"),
+        .init("script_name", .value(.scriptName), "only events of exactly this script"),
+        .init("host_name", .value(.hostName), "only events of exactly this host"),
+        .init("file_name", .value(.fileName), "only events of exactly this file"),
         .init("application", .value(.application), "recorded for this application, by its slug"),
-        .init("updated_in", .value(.updatedIn), "exactly this value"),
-        .init("not_script_name", .value(.scriptName, isExcluded: true), "another value, or none"),
-        .init("not_host_name", .value(.hostName, isExcluded: true), "another value, or none"),
-        .init("not_file_name", .value(.fileName, isExcluded: true), "another value, or none"),
+        .init("updated_in", .value(.updatedIn), "only revisions with exactly this text there"),
+        .init("not_script_name", .value(.scriptName, isExcluded: true), "leave out this script"),
+        .init("not_host_name", .value(.hostName, isExcluded: true), "leave out this host"),
+        .init("not_file_name", .value(.fileName, isExcluded: true), "leave out this file"),
         .init(
             "not_application", .value(.application, isExcluded: true),
             "recorded for another application"),
-        .init("not_updated_in", .value(.updatedIn, isExcluded: true), "another value, or none"),
+        .init("not_updated_in", .value(.updatedIn, isExcluded: true), "leave out this value"),
         .init("running", .state(.running), "without a stop_time"),
         .init("finished", .state(.finished), "with a stop_time"),
         .init("since", .since(recorded: false), "started at or after this time"),
@@ -47,7 +47,7 @@ package struct EventCondition: Sendable {
         .init("recorded_until", .until(recorded: true), "recorded before this time"),
         .init("longer_than", .longer, "finished after more than so many seconds"),
         .init("shorter_than", .shorter, "finished after less than so many seconds"),
-        .init("outcome", .outcome, "with this outcome"),
+        .init("outcome", .outcome, "only runs that ended so, or are running"),
         .init("alerts_suppressed", .alertsSuppressed, "posted without alerts"),
     ]
 

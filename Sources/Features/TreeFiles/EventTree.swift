@@ -11,6 +11,21 @@ package import Transparency
 
 /// The Merkle tree over all events of the log, in files beside it: made from committed entries, and made
 /// again from them when it is missing or damaged.
+///
+/// Every hash is checked against the root in memory before it is served.
+///
+/// A leaf follows from its record or stub, but stays here until the event expires. On a single node it
+/// is the only second copy: with it, `drop-damaged` keeps the root, the neighbours of a lost chunk keep
+/// their proofs, and the scrubber names an edited event. Rejected:
+/// - No leaves for stubs: one lost stub would leave up to 255 intact events of its tile without a
+///   proof, and `drop-damaged` without a hash for the gap.
+/// - Only the subtrees that cover each entry or chunk: a damaged segment's tiles could not be served,
+///   and an edit would be traced to a subtree, not an event. Each proof would decompress and hash
+///   records. An event that is alone in its entry needs its leaf anyway.
+/// - Parity in place of the leaves: it restores only as many leaves as it has hashes, and a whole file
+///   can be lost.
+/// - Stubs that rely on the tree's leaf: a damaged tree could not be rebuilt from the log, and a
+///   segment could not be verified alone.
 package struct EventTree {
     /// The last entry whose events are leaves.
     package private(set) var lastIndex: LogIndex = .zero

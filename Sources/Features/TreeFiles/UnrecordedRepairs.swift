@@ -5,7 +5,7 @@ package import SegmentLog
 /// The file that keeps a node's repairs until the log has recorded them: the reports, then a CRC.
 package enum UnrecordedRepairs {
     package static let file = "repairs"
-    /// Repairs beyond this number are only in the node's own log.
+    /// Repairs that wait for their event. Further ones are only in the node's own log.
     package static let limit = 64
 
     /// Empty for a missing or damaged file.

@@ -46,7 +46,7 @@ extension ClusterExamination {
                 ? "\(installation.dataDirectory)/tls"
                 : String(certificate.file.dropLast("/ca.pem".count))
             return (
-                "Clients trust this authority. Extend it, and give them the new ca.pem of any host.",
+                "Clients trust this certificate authority. Extend it, and give them the new ca.pem of any host.",
                 "each host",
                 .init(command: "daybook tls renew --dir \(ShellWord.quoted(directory))")
             )

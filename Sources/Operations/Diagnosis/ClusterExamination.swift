@@ -266,7 +266,7 @@ package struct ClusterExamination {
             clients.hosts.contains(where: \.state.isFaulty)
                 || !clients.hosts.contains(where: { $0.state == .usable })
         else { return "" }
-        return " But clients of the shared name may be unable to post to the other hosts."
+        return " But clients of the cluster's DNS name may be unable to post to the other hosts."
     }
 
     /// Whether it has the log that it should have.

@@ -93,7 +93,7 @@ extension ClusterExamination {
         let free = ByteText.text(Int(clamping: node.storage.freeBytes))
         let effect =
             if !isLow {
-                "The work goes on when there is room."
+                "The work goes on when there is free space."
             } else if lacksRoom {
                 "Too few nodes have disk space, so events are refused."
             } else {

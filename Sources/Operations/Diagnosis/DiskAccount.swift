@@ -53,7 +53,7 @@ package struct DiskAccount {
         let verdict =
             copied > spareBytes.saturatingAdd(freed)
             ? ". Warning: that does not fit, so backups would fail. First move them to another disk"
-            : copied > freed ? ", so the disk has less room until then" : ""
+            : copied > freed ? ", so the disk has less free space until then" : ""
         return "the next backup in \(directories), on the same disk, copies up to "
             + "\(ByteText.text(Int(clamping: copied))) of rewritten segments. The old ones stay "
             + "until \(end)\(verdict)"

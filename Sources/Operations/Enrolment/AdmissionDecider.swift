@@ -167,12 +167,12 @@ package struct AdmissionDecider: Sendable {
             member != nil
                 ? nil : "\(name) has the volume of a removed member. Give it an empty one."
         case .answered(let message) where message.volume != .store(.unknown) && message.isFounding:
-            "\(name) has the store of another cluster, as after a restore, and takes no events. To keep "
+            "\(name) has the store of another cluster, as after a restore, and accepts no events. To keep "
                 + "this cluster, give \(name) an empty volume. To change to that one, stop all other "
                 + "hosts, keep copies of their volumes for `daybook recover`, and give them empty ones."
         case .answered(let message) where message.volume != .store(.unknown) && !leads:
             "\(name) has the store of another cluster, as after a restore. If `daybook status` there "
-                + "takes events, this host's volume is the outdated one. Keep a copy of it for "
+                + "accepts events, this host's volume is the outdated one. Keep a copy of it for "
                 + "`daybook recover`, and give this host an empty one."
         case .answered(let message) where message.volume != .store(.unknown):
             "\(name) has the store of another cluster. Keep a copy of that volume if you need its "

@@ -71,7 +71,7 @@ package struct FoundingDecider: Sendable {
             return .start
         }
         return .wait(
-            reason: "a new cluster takes no events until three hosts vote: "
+            reason: "a new cluster accepts no events until three hosts vote: "
                 + facts(host, replies).joined(separator: "; "))
     }
 

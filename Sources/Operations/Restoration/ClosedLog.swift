@@ -38,10 +38,14 @@ package struct ClosedLog {
             seal: ledger.applied, bytes: StateTable.encode(ledger, clusterID: manifest.clusterID))
     }
 
-    package init(on disk: some Disk, isNode: Bool) throws(RestorationFailure) {
+    /// The archived segments that `deferred` names are checked only if they are read. Their damage is
+    /// then an error, and no part of `loss`.
+    package init(on disk: some Disk, isNode: Bool, deferring deferred: Set<String> = [])
+        throws(RestorationFailure)
+    {
         let revisions = RecordedRevisions()
         self.revisions = revisions
-        source = try SourceSegments(on: disk, isNode: isNode)
+        source = try SourceSegments(on: disk, isNode: isNode, deferring: deferred)
         ledger = Ledger(seed: revisions.seed, archive: nil)
         loss.gaps = source.gaps
         try loadNewestState(from: disk)

@@ -2,6 +2,15 @@ import Bytes
 package import Records
 
 /// The entries and state that damage has cost a backup or the log of a stopped node.
+///
+/// | lost | taken from | needs `--drop-damaged` |
+/// |---|---|---|
+/// | a segment's header or SEAL | the manifest, or the neighbouring segment | no |
+/// | both manifests | the segments | no |
+/// | a write after the last durable entry | nothing: it was never acknowledged | no |
+/// | the newest state table | the older one or the genesis, and the commands since | if an expiry, an erasure of records or an earlier restore took some of them away |
+/// | entries | the tree files, which have their hashes | yes, unless `--until` leaves them out |
+/// | the log's end | `persist` has the last entry, and the tree files a lower bound of the events | yes |
 package struct LogLoss: Equatable, Sendable {
     /// Consecutive entries that were durable and cannot be read.
     package struct Gap: Equatable, Sendable {

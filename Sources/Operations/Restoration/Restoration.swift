@@ -71,8 +71,11 @@ package struct Restoration<Source: Disk, Target: Disk> {
             if let until, descriptor.nextSequence > until {
                 open = try cut(bytes, file, descriptor, at: until)
             } else {
-                try write(bytes, to: descriptor.file)
-                if log.compressesSegments { try compress(descriptor) }
+                let isCopied: Bool = log.compressesSegments ? try copyFrames(of: descriptor) : false
+                if !isCopied {
+                    try write(bytes, to: descriptor.file)
+                    if log.compressesSegments { try compress(descriptor) }
+                }
                 manifest.append(descriptor, runs: runs(of: descriptor, in: parent))
             }
         }
@@ -232,6 +235,15 @@ package struct Restoration<Source: Disk, Target: Disk> {
         try writing { () throws(DiskError) in
             try target.create(file, byteCount: 0)
             try target.write([bytes], to: file, at: 0)
+        }
+    }
+
+    /// False unless the source has this very segment compressed.
+    private func copyFrames(of segment: SegmentDescriptor) throws(RestorationFailure) -> Bool {
+        try writing { () throws(DiskError) in
+            try SegmentCompression(of: segment, on: target).copyFrames(isNode: true) {
+                try? source.storedFrame($0, of: segment.file)
+            }
         }
     }
 

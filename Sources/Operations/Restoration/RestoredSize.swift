@@ -2,7 +2,8 @@ package import Records
 import SegmentInspection
 package import SegmentLog
 
-/// The disk space that `Restoration` takes for segments. It writes one at a time, and then compresses it.
+/// The disk space that `Restoration` takes for segments. It copies those that are compressed, and
+/// writes and then compresses the others, one at a time.
 package struct RestoredSize {
     /// A restoration cannot succeed with fewer free bytes.
     package private(set) var leastBytes: UInt64 = 0
@@ -36,8 +37,10 @@ package struct RestoredSize {
             let plain = UInt64(clamping: segment.byteCount)
             largestBytes = max(largestBytes, plain)
             guard segment.nextSequence <= until ?? .greatest else { break }
-            leastBytes = max(leastBytes, storedBytes + plain)
-            storedBytes += UInt64(try Self.storedByteCount(of: file, segment, in: log, on: disk))
+            let stored = UInt64(try Self.storedByteCount(of: file, segment, in: log, on: disk))
+            let isCopied: Bool = (try? disk.storedFrame(0, of: file.name)) != nil
+            leastBytes = max(leastBytes, storedBytes + (isCopied ? stored : plain))
+            storedBytes += stored
         }
     }
 

@@ -8,6 +8,16 @@ import Transparency
 import TreeFiles
 
 /// Rewrites a damaged segment in memory, as the policy `drop-damaged` does on a running node.
+///
+/// The archive's hashes must lead to the root in `tree`; those of the tail are taken as the node wrote
+/// them. A missing hash becomes SHA-256(0x02 ‖ `lost`), which no leaf or inner node can have, so the
+/// new tree differs from the old one. Renumbering the later events would break stubs, erasures and the
+/// positions of readers.
+///
+/// A restore still refuses edits. A segment with valid checksums and a wrong digest is not salvaged.
+/// The intact events of a damaged one must match the tree, and a salvaged backup must lead to its
+/// checkpoint. A stub without a removal record is only a warning if that record may be among the lost
+/// events.
 struct SegmentRepair<D: Disk> {
     /// A damaged segment that claims more sequences, or 16 times as many entries, is refused.
     private static var sequenceLimit: UInt64 { 1 << 23 }

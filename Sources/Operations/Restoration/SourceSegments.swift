@@ -14,6 +14,8 @@ import SegmentLog
 struct SourceSegments {
     private enum Contents {
         case stored(SegmentFile)
+        /// Compared with its digest only when it is read, and never repaired.
+        case deferred(SegmentFile)
         case made([UInt8])
         case pieces(PieceChain.Segment)
         /// Fails only a restore that needs this segment.
@@ -51,7 +53,10 @@ struct SourceSegments {
         return nil
     }
 
-    init(on disk: some Disk, isNode: Bool) throws(RestorationFailure) {
+    /// `deferred` names archived segments that are not read in advance.
+    init(on disk: some Disk, isNode: Bool, deferring deferred: Set<String>)
+        throws(RestorationFailure)
+    {
         let found: SegmentFiles
         do { found = try SegmentFiles(disk: disk) } catch { throw .source(error) }
         guard let cluster = found.manifest?.clusterID ?? Self.clusterID(of: found, on: disk) else {
@@ -59,6 +64,10 @@ struct SourceSegments {
         }
         manifest = found.manifest ?? Manifest(clusterID: cluster)
         for file in found.segments {
+            if file.isArchived, deferred.contains(file.name) {
+                contents[file.firstIndex] = .deferred(file)
+                continue
+            }
             do { try addListed(file, from: disk) } catch {
                 contents[file.firstIndex] = .unusable(error)
             }
@@ -78,6 +87,12 @@ struct SourceSegments {
         case .pieces(let segment):
             do { return try segment.bytes(on: disk) } catch { throw .source(error) }
         case .unusable(let failure): throw failure
+        case .deferred(let stored):
+            let bytes = Array(try Self.read(stored, disk).prefix(stored.descriptor?.byteCount ?? 0))
+            guard Self.digest(of: bytes) == stored.descriptor?.digest else {
+                throw .damaged(stored, 0, .digest)
+            }
+            return bytes
         case .stored(let stored):
             return Array(try Self.read(stored, disk).prefix(file.descriptor?.byteCount ?? .max))
         }
@@ -99,7 +114,8 @@ struct SourceSegments {
         guard let segment = file.descriptor else { return }
         let stored = try Self.read(file, disk, of: segment.clusterID)
         let header = segment.header(after: file.previous).encoded
-        let bytes = header + stored.prefix(segment.byteCount).dropFirst(header.count)
+        var bytes = Array(stored.prefix(segment.byteCount))
+        if !bytes.starts(with: header) { bytes = header + bytes.dropFirst(header.count) }
         if Self.digest(of: bytes) == segment.digest {
             contents[file.firstIndex] = stored.starts(with: header) ? .stored(file) : .made(bytes)
             return

@@ -7,6 +7,12 @@ import SegmentLog
 
 /// Applies the commands of segments that a replica could not apply: they have gaps or stubs, or an
 /// earlier restore took them over.
+///
+/// Commands before the newest intact state table are never lost. It applies the intact later ones, and
+/// counts those that no longer fit. It finds the events of erasures and holds by their marks. It
+/// ignores compactions, so the new cluster carries out those erasures again. If the entry that set
+/// rules 7 is lost, it applies rules 6, so that no older login becomes permanent. Salvaged logins then
+/// do not save `remember_me`.
 struct StateSalvage {
     private(set) var ledger: Ledger
     private(set) var loss: LogLoss

@@ -14,9 +14,11 @@ package struct StoredSetup {
     /// The loss that a restore would have; nil if it would fail, or the segments were not read.
     package private(set) var loss: LogLoss?
 
-    /// The state at the log's end, as a restore finds it. Reads all segments.
-    package init?(readingLogOn disk: some Disk, isNode: Bool) {
-        guard let log = try? ClosedLog(on: disk, isNode: isNode) else { return nil }
+    /// The state at the log's end, as a restore finds it. Reads all segments that are not known to be `intact`.
+    package init?(readingLogOn disk: some Disk, isNode: Bool, intact: Set<String> = []) {
+        guard let log = try? ClosedLog(on: disk, isNode: isNode, deferring: intact) else {
+            return nil
+        }
         self.init(log.ledger)
         loss = log.source.firstFailure == nil ? log.loss : nil
     }

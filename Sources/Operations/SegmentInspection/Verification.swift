@@ -18,9 +18,12 @@ package struct Verification<D: Disk> {
     private var ends: [LogIndex: EntryHeader] = [:]
     private var done: Set<String> = []
     private var clusterID: Identifier?
+    /// The reports of archived segments without damage, by name. Those that it is given are not read again.
+    package private(set) var intact: [String: FileReport]
 
     /// `isNode`: the directory is a node's, which has an identity, a vote and persist records.
-    package init(disk: D, isNode: Bool = true) {
+    package init(disk: D, isNode: Bool = true, intact: [String: FileReport] = [:]) {
+        self.intact = intact
         self.disk = disk
         self.isNode = isNode
     }
@@ -326,8 +329,9 @@ package struct Verification<D: Disk> {
                         [Damage(0..<0, LogDefect.missing)]))
             }
             if !done.contains(file.name) {
+                let needsEnd: Bool = file.firstIndex == files.manifest?.segments.last?.firstIndex
                 do {
-                    if let streamed = try stream(file) {
+                    if let streamed = try stream(file, needsEnd: needsEnd) {
                         done.insert(file.name)
                         report(try streamed.addingTableDamage(on: disk))
                         progress(streamed.byteCount)
@@ -349,13 +353,17 @@ package struct Verification<D: Disk> {
     }
 
     /// Checks an archived segment without loading it. nil if it must be loaded to find its damage.
-    private mutating func stream(_ file: SegmentFile) throws(DiskError) -> FileReport? {
+    /// `needsEnd`: the tail's header is compared with its last entry.
+    private mutating func stream(_ file: SegmentFile, needsEnd: Bool) throws(DiskError)
+        -> FileReport?
+    {
         guard let descriptor = file.descriptor, let byteCount = try disk.byteCount(of: file.name)
         else { return nil }
         if byteCount - D.smallFileBytes > descriptor.byteCount {
             return try beginning(of: file).map { FileReport(file.name, byteCount, "segment", [$0]) }
         }
         guard byteCount == descriptor.byteCount else { return nil }
+        if !needsEnd, let known = intact[file.name] { return known }
         var count = (entries: 0, records: 0)
         var last: EntryHeader?
         do throws(ReadFailure) {
@@ -374,7 +382,8 @@ package struct Verification<D: Disk> {
             else { return nil }
         } catch { return nil }
         ends[file.firstIndex] = last
-        return FileReport(file.name, byteCount, Self.contents(of: file, count))
+        intact[file.name] = FileReport(file.name, byteCount, Self.contents(of: file, count))
+        return intact[file.name]
     }
 
     private static func contents(

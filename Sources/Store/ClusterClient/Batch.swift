@@ -12,6 +12,8 @@ extension ClusterClient {
         let deadline: Instant
         /// Until then it stays open for further events.
         var sendsAt: Instant
+        /// It is worth sending, and stays open only while earlier batches are unanswered.
+        var isReady: Bool = false
         /// Where it was sent and is not yet answered.
         var node: NodeID?
         /// It was sent to a node that did not say that it will not append it.

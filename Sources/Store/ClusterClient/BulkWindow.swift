@@ -3,6 +3,11 @@
 ///
 /// All posts share one log. On a slow link a fixed window would delay them all, including the bulk
 /// request's own, beyond the request deadline.
+///
+/// A request has one window in flight. With two, a repeated one could record a script's stop before its
+/// start. A batch leaves once it has 64 KiB or ends a window, and the loop's earlier batches are
+/// answered. It waits 10 ms at most, so distant nodes get several rounds at once. A single post never
+/// waits, and takes the batch along.
 package struct BulkWindow: Sendable {
     /// The initial and minimum window size. A larger event is sent alone.
     package static let minBytes: Int = 32 * 1_024

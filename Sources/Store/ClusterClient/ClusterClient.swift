@@ -56,6 +56,7 @@ package struct ClusterClient {
     package var presence: GatewayPresence?
     var nextPresence: Instant = .zero
     var nextRaiseRequest: Instant = .zero
+    var nextCheckpointRequest: Instant = .zero
     package var bulkWindow: BulkWindow = .init()
     /// The newest erasure that is known. No read goes to a node that has not applied this entry.
     package var erasedThrough: LogIndex = .zero
@@ -135,7 +136,8 @@ package struct ClusterClient {
     // MARK: Requests
 
     /// Takes an event: its stored record is at `range` of `drafts`. `expectsMore`: it may wait
-    /// for further events until `flush`, within `ClusterLimits.lingerBytes` and `lingerNanoseconds`.
+    /// for further events until `flush` or `ClusterLimits.lingerBytes`, and then for the receipts of
+    /// earlier batches, but for no longer than `lingerNanoseconds` in all.
     package mutating func append(
         _ drafts: [UInt8], _ range: Range<Int>, expected: Revision?, exchange: ExchangeID,
         item: Int, expectsMore: Bool = false, now: Instant
@@ -155,11 +157,12 @@ package struct ClusterClient {
         }
         open?.add(drafts, range, expected: expected, salts, exchange: exchange, item: item)
         waitingBytes += range.count
-        if !expectsMore || open?.payload.count ?? 0 >= ClusterLimits.lingerBytes { flush() }
+        if !expectsMore { open?.sendsAt = .zero }
+        if open?.payload.count ?? 0 >= ClusterLimits.lingerBytes { flush() }
     }
 
-    /// Has all events sent at the end of this turn.
-    package mutating func flush() { open?.sendsAt = .zero }
+    /// Has all events sent at the end of the first turn in which no earlier batch is unanswered.
+    package mutating func flush() { open?.isReady = true }
 
     package mutating func command(
         _ command: DirectoryCommand, record: [UInt8], basis: [UInt8]? = nil, exchange: ExchangeID,
@@ -374,7 +377,9 @@ package struct ClusterClient {
 
     /// Sends what waits to whom it is for, and gives up what has waited too long.
     package mutating func endTurn(now: Instant) {
-        if open?.sendsAt ?? .never <= now { closeBatch() }
+        if open?.sendsAt ?? .never <= now || (open?.isReady == true && batches.isEmpty) {
+            closeBatch()
+        }
         giveUp(now: now)
         reportPresence(now: now)
         if let leader { sendToLeader(leader) }

@@ -29,6 +29,13 @@ extension ClusterClient {
             let deadline: Instant = now.advanced(byNanoseconds: deadlineNanoseconds)
             return advance(TreeFetch(exchange: exchange, item: asked, deadline: deadline), now: now)
         }
+        var item: FetchItem = item
+        // A node of the release before has only uncompressed chunks to give.
+        if case .frame(let name, let number) = item,
+            nodes.contains(where: { $0.id == node && $0.version ?? .newest < item.spoken })
+        {
+            item = .chunk(name, number: number)
+        }
         guard let node = node ?? leader ?? nodes.first(where: \.isOpen)?.id,
             let link = nodes.first(where: { $0.id == node }), link.isOpen,
             item.spoken <= link.version ?? .newest
@@ -40,6 +47,17 @@ extension ClusterClient {
             PendingFetch(
                 exchange: exchange, item: item, node: node,
                 deadline: now.advanced(byNanoseconds: deadlineNanoseconds), askedAt: now))
+    }
+
+    /// The shortest time between two requests for an early checkpoint.
+    private static let checkpointPauseNanoseconds: UInt64 = 50_000_000
+
+    /// Asks the leader to sign the events so far. The request may be lost, so callers repeat it.
+    package mutating func requestCheckpoint(now: Instant) {
+        guard let leader, now >= nextCheckpointRequest else { return }
+        nextCheckpointRequest = now.advanced(byNanoseconds: Self.checkpointPauseNanoseconds)
+        let request = Fetch(id: takeID(), item: .tree(.earlyCheckpoint))
+        send(.fetch, to: leader) { request.append(to: &$0) }
     }
 
     private mutating func advance(_ fetch: TreeFetch, now: Instant) {

@@ -80,9 +80,24 @@ extension ClusterClient {
     ) throws(ByteDefect) {
         var rows = 0..<0
         let head = try RowsHead(payload, bytes, rows: &rows)
-        guard var pending = queries[head.id] else { return }
+        guard let pending = queries[head.id], acceptAnswer(head, to: pending, from: node) else {
+            return
+        }
+        guard case .slice = pending.query.subject else {
+            queries.remove(head.id)
+            return deliveries.append(.rows(pending.exchange, head, rows: bytes.copy(rows)))
+        }
+        var slice = try Slice(head: head, rows, bytes)
+        slice.isGap = head.outcome == .damaged && head.next < .greatest
+        queries.remove(head.id)
+        deliver(.slice(pending.exchange, slice), of: pending)
+    }
+
+    /// False if the answer cannot be used. Its query is then sent again.
+    mutating func acceptAnswer(_ head: RowsHead, to sent: PendingQuery, from node: NodeID) -> Bool {
+        var pending: PendingQuery = sent
         if head.outcome == .elsewhere {
-            guard pending.node == node else { return }
+            guard pending.node == node else { return false }
             // Mark the node as refusing reads only if the query was meant for the leader. A
             // follower that redirects a query is merely further behind than assumed.
             if !pending.goesAnywhere { update(node) { $0.isRefusing = true } }
@@ -91,20 +106,14 @@ extension ClusterClient {
         } else if pending.query.consistency != .linearizable, !hasAppliedErasures(node) {
             // Retry the read, because the node has not applied an erasure that became known
             // meanwhile. Linearizable reads are exempt, so repeated erasures cannot starve them.
-            guard pending.node == node else { return }
+            guard pending.node == node else { return false }
             if leader != nil { pending.makeLinearizable() }
             requeue(pending)
         } else {
             if pending.takesTurns { hasAnsweredScan = true }
-            guard case .slice = pending.query.subject else {
-                queries.remove(head.id)
-                return deliveries.append(.rows(pending.exchange, head, rows: bytes.copy(rows)))
-            }
-            var slice = try Slice(head: head, rows, bytes)
-            slice.isGap = head.outcome == .damaged && head.next < .greatest
-            queries.remove(head.id)
-            deliver(.slice(pending.exchange, slice), of: pending)
+            return true
         }
+        return false
     }
 
     private mutating func deliver(_ result: ClusterResult, of pending: PendingQuery) {
@@ -238,7 +247,13 @@ extension ClusterClient {
             let node = nodes.firstIndex(where: { $0.id == id }),
             !pending.isScan || nodes[node].scans.isFree, !pending.isShort || takesShortRead(id)
         else { return false }
-        let query = pending.query
+        var query = pending.query
+        if case .slice(var request) = query.subject, request.takesStored,
+            nodes[node].version ?? .newest < StoredSlice.spoken
+        {
+            request.takesStored = false
+            query = Query(id: query.id, consistency: query.consistency, subject: .slice(request))
+        }
         guard nodes[node].understands(query) else {
             queries.remove(pending.query.id)
             deliver(.unspoken(pending.exchange), of: pending)

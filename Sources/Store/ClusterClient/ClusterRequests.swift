@@ -88,7 +88,8 @@ extension ClusterClient {
 
     mutating func giveUpRequests(now: Instant) {
         for request in requests where request.deadline <= now {
-            let isUnknown = request.mayBeBegun || request.node != nil
+            let isUnknown: Bool =
+                !request.command.action.isReadOnly && (request.mayBeBegun || request.node != nil)
             deliveries.append(
                 .cluster(request.exchange, isUnknown ? .unknown : .none, wasSo: false))
         }

@@ -7,12 +7,25 @@ import Records
 // - no further part is requested while twice as many as the node has readers are under way or held
 
 /// Spreads one rising read over a node's readers, by requesting later parts of its range early.
+///
+/// Access checks, cursors and damage need no second code path. Earlier slices show how long a part
+/// should be.
+///
+/// - A replay reads ahead only if it does not follow, and its slices have reached 256 KiB.
+/// - A count reads ahead after its first 8,192 matches or its first full slice. It requests no further
+///   parts early while the log grows between slices.
+/// - Held slices are dropped when the gateway has heard of an erasure, when the request changes, and
+///   after a second without a request.
+/// - Each loop spreads one request at a time, which bounds the memory. Other requests take turns with
+///   its slices.
 struct ReadAhead {
     private struct Part {
         var range: Range<Sequence>
         /// nil until it is requested.
         var queryID: UInt64?
         var result: ClusterResult?
+        /// The bytes of its stored entries while they are rendered.
+        var storedBytes: Int?
     }
 
     /// The most slices that are under way, however many readers the node has.
@@ -39,6 +52,12 @@ struct ReadAhead {
     private var newestEnd: Sequence
     /// Whether events were posted between the last two slices. Then it reads one at a time.
     private var isLogGrowing: Bool = false
+    /// Whether nodes may answer with stored entries.
+    private var takesStored: Bool
+    /// Whether most sequences of the last slice had a row. If not, rows are shorter than stored entries.
+    private var isDense: Bool = false
+    /// From the last answer if that had stored entries, and else nil.
+    private var entryStarts: [Sequence]?
 
     /// nil if the request cannot be divided.
     init?(
@@ -52,6 +71,7 @@ struct ReadAhead {
         self.logEnd = logEnd
         self.exchange = exchange
         self.erasedThrough = erasedThrough
+        takesStored = request.isUnfiltered && request.check == nil
         newestEnd = logEnd
         parts = [Part(range: request.from..<until)]
         if request.form == .aggregate {
@@ -61,6 +81,13 @@ struct ReadAhead {
     }
 
     var isOver: Bool { parts.isEmpty }
+
+    private var asksForStored: Bool { takesStored && isDense && !isLogGrowing }
+
+    /// A part of stored entries may have twice the rows, which neither cross the link nor occupy the node.
+    private var byteLimit: UInt32 {
+        UInt32(clamping: Int(request.byteLimit) * (asksForStored && entryStarts != nil ? 2 : 1))
+    }
 
     /// The time of its next step: at once if the awaited part has a result.
     var deadline: Instant? { expiresAt ?? (parts.first?.result == nil ? nil : .zero) }
@@ -84,11 +111,13 @@ struct ReadAhead {
         if width > 1, let span, span < length {
             // Equal parts, so that the last one is no scrap.
             let cut = Sequence(range.lowerBound.value + length / ((length - 1) / span + 1))
-            split(index, at: cut)
+            let start: Sequence? = entryStarts?.last { range.lowerBound < $0 && $0 <= cut }
+            split(index, at: start ?? cut)
         }
         parts[index].queryID = id
         var slice = request
         (slice.from, slice.until) = (range.lowerBound, parts[index].range.upperBound)
+        (slice.byteLimit, slice.takesStored) = (byteLimit, asksForStored)
         return slice
     }
 
@@ -96,7 +125,8 @@ struct ReadAhead {
         var (underWay, held, heldBytes) = (0, 0, 0)
         for part in parts where part.queryID != nil {
             guard let result = part.result else {
-                underWay += 1
+                if part.storedBytes == nil { underWay += 1 } else { held += 1 }
+                heldBytes += part.storedBytes ?? 0
                 continue
             }
             guard let slice = result.foundSlice else { return false }
@@ -118,6 +148,23 @@ struct ReadAhead {
         }
     }
 
+    /// A part has arrived as stored entries, so its node is free again. False if it is of an earlier read.
+    mutating func beginRendering(_ slice: StoredSlice) -> Bool {
+        guard let index = parts.firstIndex(where: { $0.queryID == slice.head.id }) else {
+            return false
+        }
+        parts[index].storedBytes = slice.entries.count
+        entryStarts = slice.entryStarts
+        return true
+    }
+
+    /// Requests a part again, and only rows from now on.
+    mutating func requestRows(insteadOf id: UInt64) {
+        guard let index = parts.firstIndex(where: { $0.queryID == id }) else { return }
+        parts[index] = Part(range: parts[index].range)
+        (takesStored, entryStarts) = (false, nil)
+    }
+
     /// Keeps the result of a query until its turn. Ignores the queries of earlier reads.
     mutating func store(_ result: ClusterResult, of id: UInt64) {
         guard let index = parts.firstIndex(where: { $0.queryID == id }) else { return }
@@ -127,6 +174,8 @@ struct ReadAhead {
         newestEnd = max(newestEnd, slice.head.end)
         let range = parts[index].range
         let next = min(max(slice.head.next, range.lowerBound), range.upperBound)
+        isDense = 2 * UInt64(slice.matchCount) > next.value - range.lowerBound.value
+        if parts[index].storedBytes == nil { entryStarts = nil }
         if next < range.upperBound { split(index, at: next) }
         adjustSpan(
             covered: next.value - range.lowerBound.value, byteCount: slice.rows.count,
@@ -137,7 +186,7 @@ struct ReadAhead {
     private mutating func adjustSpan(covered: UInt64, byteCount: Int, endedEarly: Bool) {
         // A short remainder says little.
         guard endedEarly || covered >= (span ?? 0) / 2 else { return }
-        let eighths = endedEarly ? 7 : 7 * Double(request.byteLimit) / Double(byteCount + 1)
+        let eighths = endedEarly ? 7 : 7 * Double(byteLimit) / Double(byteCount + 1)
         span = UInt64(min(Double(covered) * min(eighths / 8, 2), 0x1p62)) + 1
     }
 

@@ -7,6 +7,9 @@ import Records
 
 /// Reads that crashed a node. Every node runs the same code on the same log, so the next one would
 /// crash too, and a client that retries would take the majority.
+///
+/// A lost link looks the same after `kill -9`, so the node's signal handler sends the fingerprint of
+/// its current read.
 struct ReadQuarantine {
     /// How long the node has to be linked again before the read gets another try.
     static let recoveryNanoseconds: UInt64 = 60_000_000_000

@@ -27,6 +27,7 @@ extension ClusterClient.Node {
     /// Whether the link's protocol can express the query.
     func understands(_ query: Query) -> Bool {
         guard case .slice(let slice) = query.subject else { return true }
+        if slice.export.isParquet, version?.makesParquet == false { return false }
         return slice.filter.spoken <= version ?? .newest
     }
 }

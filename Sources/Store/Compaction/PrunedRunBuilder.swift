@@ -3,6 +3,10 @@ import Records
 import Transparency
 
 /// Folds consecutive expired events into the fewest subtrees that the tree and the anchors allow.
+///
+/// These subtrees are the siblings of every survivor's audit path. None is higher than a tile, so that
+/// the tree can be rebuilt from the segments, which keeps 33 bytes for 256 events. A pruned entry has
+/// one term, and the manifest keeps the changes of term, so Raft sees the same log as before.
 struct PrunedRunBuilder {
     private let anchors: Set<UInt64>
     /// nil in a plan, which needs only the sizes.

@@ -2,6 +2,10 @@ import Records
 
 /// Counts, for each reader, the unread revisions that a compaction removes from one segment, or spares.
 /// Previews, results and notifications all have their readers from here.
+///
+/// COMPACT_DONE has the counts of one node of the majority. Applying it notifies of the readers that
+/// have not passed their losses meanwhile. For a preview, the gateway sends each reader's unread ranges
+/// and filter along.
 struct ReaderLosses {
     private struct Reader {
         let scope: ReaderScope

@@ -17,6 +17,11 @@ enum RecordFate {
 }
 
 /// Decides which records a compaction keeps or removes. Records must be passed in sequence order.
+///
+/// An expiry leaves two kinds of old revisions as stubs. If the event has a newer revision, the stub
+/// keeps its index row, because the owner comes from the oldest row. If only its application's shorter
+/// period is over, the stub keeps tiles and exports of that period whole. A second step with the same
+/// rules changes nothing.
 struct RecordFates {
     private let rules: CompactionRules
     private let superseded: SupersededBits

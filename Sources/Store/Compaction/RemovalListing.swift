@@ -6,6 +6,18 @@ import Records
 // - no range holds an audit event that stays and that its audience can read
 
 /// Collects the `RemovedRanges` of one output, while records still say whose they are.
+///
+/// Expired stubs do not keep their application, so nodes report the ranges with their digests. The
+/// leader writes them into COMPACT_DONE, which no failover can separate from the removal. A range may
+/// span other applications' sequences, so an application usually gets one for each segment. If
+/// applications with different periods alternate, readers of everything need a range for each event, at
+/// about 4 bytes of log. A long list takes several records, so each row has a sequence of its own and a
+/// limited size.
+///
+/// Rejected:
+/// - A time bound instead of ranges: every consumer would have to know the holds and periods.
+/// - Finding the ranges when they are read: each reader would scan a step's segments, for one row of
+///   any size.
 struct RemovalListing {
     private struct Events {
         let audience: RemovedRanges.Audience

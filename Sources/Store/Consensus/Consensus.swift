@@ -62,6 +62,8 @@ package struct Consensus: Sendable {
     /// What is known of the other members, in ascending order; empty unless leading.
     package internal(set) var progress: [Progress] = []
     var heartbeatDeadline = Instant.zero
+    /// The newest entry whose commit the followers are told at once.
+    var urgentIndex: LogIndex = .zero
     var reads = PendingReads()
     var transfer: Transfer?
 
@@ -132,7 +134,8 @@ extension Consensus {
     /// When `tick` is due, if no other input comes before.
     package func nextDeadline() -> Instant {
         guard role == .leader else { return electionDeadline }
-        let deadline = min(heartbeatDeadline, quorumDeadline())
+        var deadline = min(heartbeatDeadline, quorumDeadline())
+        for follower in progress { deadline = min(deadline, follower.commitDeadline) }
         return min(deadline, transfer?.deadline ?? deadline)
     }
 
@@ -193,12 +196,13 @@ extension Consensus {
     }
 
     /// Puts the leader's next entry into the log and sends it; the driver writes it, then reports
-    /// `logMark` as it is after this call.
+    /// `logMark` as it is after this call. Unless it `isUrgent`, followers may hear of its commit
+    /// `commitDelayNanoseconds` late.
     ///
     /// Traps unless this node leads and the entry is the next one, of its own term, and on a change
     /// of the members that `changeRefusal` refuses.
     package mutating func propose(
-        _ entry: EntryDescriptor, now: Instant, into outcome: inout Outcome
+        _ entry: EntryDescriptor, isUrgent: Bool = true, now: Instant, into outcome: inout Outcome
     ) {
         precondition(role == .leader, "node \(id) proposes as \(role.rawValue)")
         precondition(
@@ -207,6 +211,7 @@ extension Consensus {
             preconditionFailure("node \(id) changes the members to \(changed): \(refusal)")
         }
         log.append(entry)
+        if isUrgent { urgentIndex = entry.position.index }
         if entry.configuration != nil { adoptConfiguration(now: now) }
         noteLogWrite(now: now)
         for place in progress.indices { replicate(to: place, now: now, into: &outcome) }

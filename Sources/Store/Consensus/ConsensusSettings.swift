@@ -8,6 +8,9 @@ package struct ConsensusSettings: Sendable {
     package var electionTimeoutNanoseconds: UInt64 = 500_000_000
     /// How often an idle leader speaks. At most a quarter of the election timeout.
     package var heartbeatNanoseconds: UInt64 = 100_000_000
+    /// How long the news that events are committed waits for an append to carry it. Then it is sent
+    /// alone.
+    package var commitDelayNanoseconds: UInt64 = 2_000_000
     /// Bytes of entries in one append; a longer single entry goes alone.
     package var maxAppendBytes = 1 << 20
     /// Entries in one append. What is left waits for the next one.

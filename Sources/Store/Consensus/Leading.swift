@@ -38,8 +38,11 @@ extension Consensus {
             return becomeFollower(term: vote.term, leader: nil, now: now, into: &outcome)
         }
         tickTransfer(now: now, into: &outcome)
-        guard now >= heartbeatDeadline else { return }
-        broadcastHeartbeat(now: now, into: &outcome)
+        if now >= heartbeatDeadline { broadcastHeartbeat(now: now, into: &outcome) }
+        for place in progress.indices where now >= progress[place].commitDeadline {
+            progress[place].commitDeadline = .never
+            if !isDiskStalled(now: now) { sendEmpty(to: place, into: &outcome) }
+        }
     }
 
     /// When a majority, this node included, will not have been heard for an election timeout.
@@ -85,9 +88,20 @@ extension Consensus {
         while sendEntries(to: place, into: &outcome) {}
         let follower = progress[place]
         if follower.matchIndex == log.last.index, follower.sentCommit < commitIndex {
-            sendEmpty(to: place, into: &outcome)
+            announceCommit(to: place, now: now, into: &outcome)
         }
         hintInstall(to: place, now: now, into: &outcome)
+    }
+
+    /// Sends the commit index, or leaves it to the next append if nothing waits for it. A message of
+    /// its own and the response would be four of the ten messages of a post.
+    private mutating func announceCommit(to place: Int, now: Instant, into outcome: inout Outcome) {
+        if progress[place].sentCommit < urgentIndex || transfer != nil || reads.count > 0 {
+            sendEmpty(to: place, into: &outcome)
+        } else if progress[place].commitDeadline == .never {
+            progress[place].commitDeadline = now.advanced(
+                byNanoseconds: settings.commitDelayNanoseconds)
+        }
     }
 
     /// Sends one batch of entries; false when there is none to send now.
@@ -156,6 +170,7 @@ extension Consensus {
         outcome.messages.append(
             Outcome.Envelope(to: progress[place].id, message: .appendRequest(request)))
         progress[place].sentCommit = commit
+        progress[place].commitDeadline = .never
     }
 }
 
@@ -230,7 +245,7 @@ extension Consensus {
     ///
     /// What is in front of a change of the members is committed before it or with it. So whoever's copy
     /// counted holds the change that it was counted by, and can say who may have committed what it
-    /// lost (docs/internals/segment-log.md).
+    /// lost (`RepairPeers`).
     mutating func advanceCommit(now: Instant, into outcome: inout Outcome) {
         let early =
             settings.plantedBugs.contains(.acknowledgeBeforeSync)

@@ -9,6 +9,15 @@ package import Records
 // - Cutting the entry off brings back the configuration before it.
 // - One change at a time: none begins before the one before it is committed.
 // - So any two majorities that may decide at the same time share a voter.
+//
+// Three consequences:
+// - Learners count for nothing, but vote when asked, because they may have been promoted without
+//   knowing it.
+// - A voter can stand for election until it knows that its removal is committed, because only its log
+//   may be able to win.
+// - A node whose disk was set back can catch up through a time in which it was the only voter. So it
+//   first stores its leader's term as the awaited term, and does not lead alone before it has an entry
+//   of that term.
 
 /// Why a leader does not change the members.
 package enum ChangeRefusal: Error, Equatable, Sendable {

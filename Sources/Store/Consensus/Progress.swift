@@ -3,6 +3,9 @@ package import Records
 /// What a leader knows of one follower, voter or learner.
 ///
 /// Invariants: `matchIndex < nextIndex`; what is next is not held while it needs an install.
+///
+/// Links may reorder frames, so only the first rejection of a window of appends counts, and it halves
+/// the bytes in flight. Otherwise such a link would carry a full window for each entry that arrives.
 package struct Progress: Equatable, Sendable {
     package enum State: Equatable, Sendable {
         /// Where the logs agree is not known; one append at a time asks.
@@ -37,6 +40,8 @@ package struct Progress: Equatable, Sendable {
     var hintDeadline = Instant.zero
     /// The greatest commit index that was sent.
     var sentCommit = LogIndex.zero
+    /// When a newer commit index is sent alone, unless an append has carried it by then.
+    var commitDeadline: Instant = .never
     /// The latest read round that the follower has answered.
     var readContext: UInt64 = 0
 

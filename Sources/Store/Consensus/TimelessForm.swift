@@ -1,8 +1,8 @@
 internal import Bytes
 package import Records
 
-// For the model check (docs/internals/model-check.md): a member without how long ago things happened,
-// as bytes that are equal where members would do the same from then on.
+// The model check (tools/simulator/README.md) compares members without their timers, as bytes that
+// are equal where members would do the same from then on.
 
 extension Consensus {
     /// Every stored property of `Consensus`; `appendState` says each, but for those that never
@@ -12,7 +12,8 @@ extension Consensus {
         "durableIndex", "logOwedSince", "held", "role", "leader", "commitIndex", "heardLeader",
         "verifiedIndex", "seenReadContext", "electionDeadline", "arrivalResponseDeadline",
         "isRetired", "grantedBy", "progress",
-        "heartbeatDeadline", "reads", "transfer", "roundTrips", "random", "reported", "owesVote",
+        "heartbeatDeadline", "urgentIndex", "reads", "transfer", "roundTrips", "random", "reported",
+        "owesVote",
     ]
 
     /// Makes everything that happened have happened at `now`, and the draws of chance the same for
@@ -43,6 +44,9 @@ extension Consensus {
         precondition(
             log.configurationIndex == .zero && configuration.learners.isEmpty,
             "the model has no changes of members")
+        precondition(
+            progress.allSatisfy { $0.commitDeadline == .never },
+            "the model has only urgent entries")
         append(vote, to: &bytes, name)
         append(durableVote, to: &bytes, name)
         bytes.append(UInt8(log.base.index.value))

@@ -2,10 +2,9 @@ package import HTTPWire
 
 /// Bounds of the gateway, with what happens at each.
 package enum GatewayLimits {
-    /// Bytes of a body. A longer one is `payload-too-large`.
+    /// Bytes of a request's body, also after decompression. A longer one is `payload-too-large`.
     package static let bodyBytes = 1_024 * 1_024
-    /// Bytes to which a gzip body unpacks whose client has shown no good token, in the header at least. A
-    /// longer one is `payload-too-large`.
+    /// Bytes to which a gzip body may expand without a valid bearer token. More is `payload-too-large`.
     package static let unidentifiedBodyBytes = 128 * 1_024
     /// Bytes of an answer that is packed. A shorter one is not.
     package static let compressedResponseBytes = 1_024
@@ -17,7 +16,7 @@ package enum GatewayLimits {
     /// Bytes of one of `filters`: the longest name with its colon, and the longest value that an
     /// event can have. A longer one is `too long`.
     package static let filterBytes = 1_040
-    /// Bytes of `search.term`, which may be such a value. A longer one is `too long`.
+    /// Bytes of `search.term`. A longer one is `too long`.
     package static let searchTermBytes = 1_024
     /// Bytes of all filters of a subscription or sink, which every node and gateway keeps in memory.
     /// More is `too long`.
@@ -41,8 +40,8 @@ package enum GatewayLimits {
     package static let queryBytesHeld: Int = 256 * 1_024 * 1_024
     /// Bytes of output of one connection above which a replay asks for no further page.
     package static let replayOutputBytes = 256 * 1_024
-    /// Bytes that all other connections hold, in unfinished requests, searches and output that is not
-    /// taken. Beyond it the one that holds most is closed, or its search is `not-ready`.
+    /// Bytes that connections hold apart from bulk requests: unfinished requests, searches and unread output.
+    /// Beyond it the one that holds most is closed, or its search is `not-ready`.
     package static let connectionBytesHeld = 256 * 1_024 * 1_024
     /// Bytes read of one connection at a time, and written of a long response.
     package static let readBytesPerTurn = 64 * 1_024

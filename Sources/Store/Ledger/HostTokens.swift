@@ -2,6 +2,11 @@ package import Records
 
 // A host's own tokens are those that it got without a credential: by a reset on its node, or by
 // founding a store. The tokens that a restore has kept belong to no host of the new cluster.
+//
+// Own tokens have the name that a reset gives them, have no maker, and are younger than the
+// cluster's founding token. That token is the first node's if `serve` founded the store, or a restore
+// put it into that node's directory. The leader proposes an ordinary revocation of each before the
+// host's removal. If it fails in between, the host is a member without a token.
 
 extension TokenRow {
     /// The name of a token that was reset on this node. It is stored, and marks the host's tokens.

@@ -62,6 +62,8 @@ package struct Ledger {
     private var changes: [AppliedChange] = []
     package internal(set) var answers = CommandAnswers()
     var alerts = Alerts()
+    /// Only speeds up reads; no part of the state.
+    private(set) var pings: LatestPings = .init()
     package private(set) var genesis: Genesis?
     /// The cluster that the first entry of the log names: another one where a backup was restored.
     package private(set) var origin: Identifier?
@@ -215,6 +217,7 @@ package struct Ledger {
             throw .sequence(header.index, expected: nextSequence, found: header.firstSequence)
         }
         passAlerts(to: header.timestamp)
+        pings.cover(header.firstSequence..<header.nextSequence)
         switch header.kind {
         case .genesis: try applyGenesis(entry)
         case .events: try applyEvents(entry)
@@ -281,6 +284,7 @@ package struct Ledger {
                 try append(record, in: bytes, sequence, at: place)
             }
             index.commitOldest()
+            pings.note(record, in: bytes, at: sequence)
             if hasAlerts {
                 let time = header.timestamp.advanced(byMicroseconds: ordinal)
                 judgeAlerts(record, in: entry, sequence: sequence, at: time)

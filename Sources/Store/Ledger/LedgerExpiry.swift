@@ -3,6 +3,18 @@ import Records
 
 // Nodes drop the index rows of expired events at different moments. Once that can happen, no result of
 // an entry depends on which rows this node has: the leader has decided, and the entry says it.
+//
+// - A revision is accepted even if it does not follow this node's newest row.
+// - The leader lists an id's events in the ERASE entry. Beyond 100,000 the rest comes from the index,
+//   so it waits for a moment between steps.
+// - While the leader lacks a finished compaction, a duplicate from before the time bound gets
+//   `not-ready`.
+//
+// If lost outputs undo an expiry, an id that was posted again meanwhile has two revisions 1.
+//
+// Expiry does not change the state tables. They name a unique_id only while it is held or an alert
+// needs it, and it leaves the disk with the second SEAL after that. They grow for good with each erased
+// id, and by 40 bytes for adding or removing a hold.
 
 extension Ledger {
     private static let expiryTag: UInt8 = StateSection.expiry.rawValue

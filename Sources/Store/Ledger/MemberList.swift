@@ -3,6 +3,19 @@ package import Records
 
 /// The members of the cluster as the applied log has them: their roles, disks and addresses. The
 /// same on every replica.
+///
+/// A disk is known by a random incarnation, which the leader records from the member's handshake,
+/// because the genesis is written before the disks exist.
+///
+/// - Nodes count responses only from known disks, but accept requests from every node of the cluster.
+///   Otherwise a lagging node could refuse the only node able to update it. Raft validates requests by
+///   terms and logs. Only a serving leader knows the members for certain, and turns others away.
+/// - A disk made with `--join` cannot vote until an entry names it. Otherwise a new disk with the
+///   number of a sole founder would lead a second cluster with the same id. Nodes that are all made
+///   with `--join` therefore never elect a leader.
+/// - A node founds its directory by itself only once, and durably removes the file of `daybook setup`
+///   that allows it. Otherwise two hosts whose disks are not mounted after a power cut could elect a
+///   leader of an empty log.
 package struct MemberList: Equatable, Sendable {
     /// In ascending order of their ids.
     package private(set) var rows: [Membership.Row] = []

@@ -2,6 +2,11 @@ import Bytes
 package import Records
 
 /// The newest event at which readers of removals have to build their copies again.
+///
+/// Only this event gets a row. A copy that was begun after it ignores the row, so nobody loops. Earlier
+/// steps by age lose their rows, because they may have been undone, and steps before the upgrade to
+/// rules 6 never had any. A node therefore serves these readers only once its archive shows both kinds
+/// of steps.
 package struct ReaderRestart: Equatable, Sendable {
     package let sequence: Sequence
     package let reason: RemovalRow.RestartReason

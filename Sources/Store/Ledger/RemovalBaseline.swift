@@ -6,6 +6,10 @@ package import Records
 // - `.unknown` adds nothing to a state table, so logs from before removal records keep their digests
 
 /// Whether the stubs that no compaction step recorded have been recorded since.
+///
+/// A step of the baseline that finds no majority is repeated after 5 minutes, or as soon as a damaged
+/// segment of the leader is repaired or replaced (`KnownDamage`). `verify` takes its state from the
+/// newest state table and the entries after it (`BaselineTracking`).
 enum RemovalBaseline: Equatable, Sendable {
     /// No entry has said anything about it.
     case unknown

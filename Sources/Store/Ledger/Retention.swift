@@ -101,7 +101,7 @@ package struct RunResult: Equatable, Sendable {
 
 /// The replicated retention state: holds, erased unique_ids, compactions.
 package struct Retention: Equatable, Sendable {
-    /// Holds of a cluster. One more is refused.
+    /// Legal holds of a cluster. One more is refused.
     package static let holdLimit = 10_000
 
     /// An entry that names a unique_id, and loses it when it is erased.

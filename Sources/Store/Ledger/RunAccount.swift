@@ -2,6 +2,10 @@ import Bytes
 package import Records
 
 /// The amount that the newest compaction run has removed, and whether the log has the record of its end.
+///
+/// Each COMPACT_DONE has what its step removed. The leader records the sum in the event
+/// `compactions/end`. `CompactionList` pairs these events with the orders, so the list needs no state
+/// that grows.
 package struct RunAccount: Equatable, Sendable {
     /// The high half of the request of the `look` that records a run's end: "run ends" in ASCII.
     package static let endRequest: UInt64 = 0x7275_6E20_656E_6473

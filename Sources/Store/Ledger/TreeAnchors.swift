@@ -7,7 +7,7 @@ import Crypto
 /// The tree sizes that somebody outside holds a root of. Expiry keeps the hashes that prove
 /// consistency from them.
 package struct TreeAnchors: Equatable, Sendable {
-    /// Holders. A further one takes the place of the one with the smallest size.
+    /// Anchors of the log's tree. A further one replaces the one with the smallest size.
     package static let limit: Int = 64
     /// The holders that stand for backups: the checkpoint of the newest run, and the one that its
     /// directory had before, which stays there if the run fails.

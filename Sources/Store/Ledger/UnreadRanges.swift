@@ -1,6 +1,10 @@
 package import Records
 
 // The sequences that `latest` spares because a sink or subscription has yet to read them.
+//
+// Only positions count, because conditions are parsed with each machine's time zones. Rules 8 have no
+// such list: they refuse `latest` while there is a reader, and notify of every reader that has not
+// finished a changed segment.
 
 extension Ledger {
     /// Ranges in one COMPACT entry. The last one covers all further ranges and their gaps.

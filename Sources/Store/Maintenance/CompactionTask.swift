@@ -252,12 +252,13 @@ extension Maintainer {
         try store(next)
     }
 
-    private func plan(
+    private mutating func plan(
         _ place: Int, _ rules: CompactionRules, _ superseded: SupersededBits,
         tail: [SegmentDescriptor], _ storage: SettledStorage
     ) throws(ReadFailure) -> CompactionTaskReport {
         let segments = segments(with: tail)
         guard place < segments.count else { return .planned(nil, SegmentTally(), change: .init()) }
+        if place == 0 { forecastSamples = ForecastSamples() }
         // A compaction may have replaced the segment since the estimate began.
         var rules = rules
         rules.generation = segments[place].generation + 1
@@ -271,7 +272,7 @@ extension Maintainer {
             storage: storage, tables: tables, disk: disk)
         do throws(ReadFailure) {
             do throws(ReadFailure) {
-                let (tally, change) = try forecast.run(compaction)
+                let (tally, change) = try forecast.run(compaction, samples: &forecastSamples)
                 return .planned(input.segment, tally, change: change)
             } catch  where isArchived && error.isDamage(of: input.segment.file) {
                 guard rules.policy == .dropDamaged else { return .skipped(input.segment) }

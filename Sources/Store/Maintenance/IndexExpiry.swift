@@ -3,6 +3,10 @@ import RevisionTables
 import SegmentLog
 
 // The index follows the segments that an expiry has changed.
+//
+// A step only hides rows. After the run a purge rewrites each affected table once, and only then is the
+// node settled. Without room the rows stay hidden, and runs go on. Erased rows are hidden in the same
+// way, but their purge does not wait for a run.
 
 extension IndexTables {
     /// Hides the rows of the events that `archive` shows as expired. Writes nothing, and reads only

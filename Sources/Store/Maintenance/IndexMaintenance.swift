@@ -11,6 +11,10 @@ package import SegmentLog
 //   under way is given up when rows of erased events are hidden
 // - a file that was replaced goes when the node's loop has let go of it and no pass reads it
 // - rows of expired and erased events are hidden with the manifest that shows them so, and leave later
+//
+// The wide tables from before rules 6 have whole digests, and take 62.5 bytes of disk and 2.12 of
+// memory for each revision. They are rewritten one at a time, the smallest first, with the reserve of a
+// merge. Without room the node tries again after ten minutes.
 
 extension Maintainer {
     /// Writes the table of a segment with `sequences`; nil when those are none.

@@ -35,6 +35,7 @@ package struct Maintainer<D: Disk> {
     var superseded: SupersededSearch?
     /// For the estimate that was asked for last.
     var estimated: SupersededSearch?
+    var forecastSamples: ForecastSamples = .init()
     /// Runs makings at once, each on a disk of its own over the same files, and meanwhile `work` on
     /// this thread; returns what came of them in their order. nil, and `work` not done, where nobody
     /// helps this thread.

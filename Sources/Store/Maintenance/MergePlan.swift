@@ -4,6 +4,17 @@ import SegmentLog
 
 /// Which inputs of an expiry share an output. It follows from the inputs' bytes and the rules alone,
 /// so that every node makes the same files.
+///
+/// Neighbouring outputs that end before the cluster's time bound are merged, up to the leader's segment
+/// size and 4,194,304 sequences, which bounds the removal bitmaps. Segments of different clusters, as
+/// after a restore, are not merged.
+///
+/// The log's state and the status count segments as they were sealed. So a merge changes no replicated
+/// number, and can be undone like any step. Rejected:
+/// - Counting merged segments in the state: undoing a step would need the count of an archive that the
+///   leader may lack.
+/// - Dropping whole files: one held event or change of access would keep 16 MiB.
+/// - Files with holes: copies, tars and file sizes would not shrink.
 enum MergePlan {
     /// `inputs`, each with the later ones that are merged into it.
     static func groups(

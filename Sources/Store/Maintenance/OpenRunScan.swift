@@ -7,6 +7,9 @@ import SegmentLog
 /// Finds the `OpenRuns` that `latest` keeps. The index has no times, so it reads the segments below the cut.
 ///
 /// A run removes none of these records, so a node that restarts in the middle of it finds the same.
+///
+/// Only starts from before rules 6 need it. Later ones have the mark of a late start in their index
+/// rows, so the pass over the index tells which stops a policy must keep.
 struct OpenRunScan {
     /// Everything before this sequence is scanned.
     private var next: Sequence = .zero

@@ -17,18 +17,9 @@ package struct SettledStorage: Equatable, Sendable {
 
 /// Finds how a run would change the disk space of one segment and of the files derived from it.
 ///
-/// The output is made, compressed and turned into columns in memory, piece by piece. A segment that the
+/// The output is made, compressed and turned into columns in memory, unless a similar one was. A segment that the
 /// policy leaves alone can change too: the run archives the tail, and older segments are then compressed.
 struct SegmentForecast<D: Disk> {
-    /// The sizes of an output and of the files beside it.
-    private struct Output {
-        var compressed: CompressedSize?
-        var columns: ColumnSize?
-        var rows: SegmentRows?
-        var placesBytes: Int = 0
-        var treeNodes: Int = 0
-    }
-
     let segment: SegmentDescriptor
     let place: Int
     let isArchived: Bool
@@ -38,9 +29,9 @@ struct SegmentForecast<D: Disk> {
     let disk: D
 
     /// The tally has compressed sizes if the input is compressed, like that of a run.
-    func run(_ compaction: SegmentCompaction<D>) throws(ReadFailure) -> (
-        SegmentTally, DirectoryBytes
-    ) {
+    func run(
+        _ compaction: SegmentCompaction<D>, samples: inout ForecastSamples
+    ) throws(ReadFailure) -> (SegmentTally, DirectoryBytes) {
         var tally = isArchived ? try compaction.plan() : try compaction.planPrefix()
         let stored = isArchived ? try storedBytes(of: segment.file) : segment.byteCount
         let isCompressed = stored < segment.byteCount
@@ -49,23 +40,29 @@ struct SegmentForecast<D: Disk> {
         guard tally.changes || !isArchived || getsCompressed else {
             return (tally, DirectoryBytes())
         }
-        var output = Output()
-        if isCompressed || getsCompressed { output.compressed = CompressedSize() }
-        if !isArchived { output.rows = SegmentRows(seed: tables.seed) }
         // A missing column file of the archive is written with or without the run.
         let oldColumns = isArchived && tally.changes ? try storedBytes(of: segment.columns) : 0
-        if let recipe = storage.columns, !isArchived || oldColumns > 0 {
-            output.columns = ColumnSize(
-                first: segment.firstSequence, tables: tables, recipe: recipe)
+        // Nothing shows how well a segment compresses before it has been compressed once.
+        let isScalable: Bool = isArchived && !getsCompressed
+        let traits: [Int] = [
+            isCompressed ? 1 : 0, segment.byteCount, stored, oldColumns, tally.outputBytes,
+            tally.kept, tally.stubs + tally.compacted + tally.erased, tally.expired + tally.pruned,
+        ]
+        let scaled: OutputSizes? =
+            isScalable ? samples.sizes(traits: traits, outputBytes: tally.outputBytes) : nil
+        var output: OutputSizes = scaled ?? OutputSizes()
+        if scaled == nil {
+            output = try measure(
+                compaction, changes: tally.changes, compresses: isCompressed || getsCompressed,
+                hasColumns: !isArchived || oldColumns > 0)
+            if isScalable { samples.add(output, traits: traits, outputBytes: tally.outputBytes) }
         }
-        try measure(compaction, changes: tally.changes, into: &output)
-        let outputBytes = output.compressed?.storedByteCount ?? tally.outputBytes
+        let outputBytes = output.compressedBytes ?? tally.outputBytes
         if isCompressed { tally.outputBytes = outputBytes }
         var change = DirectoryBytes()
         change.segments =
             settled(outputBytes) - (isArchived ? DirectoryBytes.allocated(stored) : stored)
-        change.derived =
-            settled(output.columns?.finish() ?? 0) - DirectoryBytes.allocated(oldColumns)
+        change.derived = settled(output.columnBytes) - DirectoryBytes.allocated(oldColumns)
         change.derived += try placesChange(output, tally) + indexChange(output, tally)
         change.derived += treeChange(output, tally)
         return (tally, change)
@@ -79,7 +76,7 @@ struct SegmentForecast<D: Disk> {
         )
         return DirectoryBytes(
             segments: Int(share * Double(stored)),
-            derived: Int(share * Double(columns)) + indexChange(Output(), tally))
+            derived: Int(share * Double(columns)) + indexChange(OutputSizes(), tally))
     }
 
     private func storedBytes(of file: String) throws(ReadFailure) -> Int {
@@ -94,31 +91,43 @@ struct SegmentForecast<D: Disk> {
     }
 
     private func measure(
-        _ compaction: SegmentCompaction<D>, changes: Bool, into output: inout Output
-    ) throws(ReadFailure) {
+        _ compaction: SegmentCompaction<D>, changes: Bool, compresses: Bool, hasColumns: Bool
+    ) throws(ReadFailure) -> OutputSizes {
+        var compressed: CompressedSize? = compresses ? CompressedSize() : nil
+        var rows: SegmentRows? = isArchived ? nil : SegmentRows(seed: tables.seed)
+        var columns: ColumnSize?
+        if let recipe = storage.columns, hasColumns {
+            columns = ColumnSize(first: segment.firstSequence, tables: tables, recipe: recipe)
+        }
         let made = try compaction.rehearse { piece, firstEntry throws(EntryDefect) in
-            if changes { output.compressed?.append(piece) }
+            if changes { compressed?.append(piece) }
             var start = firstEntry
             while start < piece.count {
                 let header = try EntryHeader(verifying: piece.span, at: start)
-                try output.columns?.append(header, in: piece.span, at: start, disk: disk)
-                try output.rows?.append(recordsOf: header, in: piece.span, at: start)
+                try columns?.append(header, in: piece.span, at: start, disk: disk)
+                try rows?.append(recordsOf: header, in: piece.span, at: start)
                 start += header.byteCount
             }
         }
-        (output.placesBytes, output.treeNodes) = (made.places.encoded.count, made.treeNodes)
-        guard !changes, output.compressed != nil else { return }
-        // The run keeps such an input, which may compress worse than its rewritten form.
+        // The run keeps an unchanged input, which may compress worse than its rewritten form.
         let pieceBytes = SegmentCompaction<D>.pieceBytes
-        for offset in stride(from: 0, to: segment.byteCount, by: pieceBytes) {
+        for offset in stride(from: 0, to: segment.byteCount, by: pieceBytes)
+        where compresses && !changes {
             let count = min(pieceBytes, segment.byteCount - offset)
             do {
-                output.compressed?.append(try disk.read(segment.file, at: offset, count: count))
+                compressed?.append(try disk.read(segment.file, at: offset, count: count))
             } catch { throw .disk(error) }
         }
+        return OutputSizes(
+            compressedBytes: compressed?.storedByteCount, columnBytes: columns?.finish() ?? 0,
+            placesBytes: made.places.encoded.count, treeNodes: made.treeNodes,
+            tableBytes: rows?.tableByteCount(
+                sequences: segment.firstSequence..<segment.nextSequence, format: .short))
     }
 
-    private func placesChange(_ output: Output, _ tally: SegmentTally) throws(ReadFailure) -> Int {
+    private func placesChange(_ output: OutputSizes, _ tally: SegmentTally) throws(ReadFailure)
+        -> Int
+    {
         guard isArchived else { return settled(output.placesBytes) }
         guard tally.expired + tally.pruned > 0 else { return 0 }
         return settled(output.placesBytes)
@@ -126,13 +135,8 @@ struct SegmentForecast<D: Disk> {
     }
 
     /// A compacted revision keeps its row. Other removed ones take their share of the table with them.
-    private func indexChange(_ output: Output, _ tally: SegmentTally) -> Int {
-        if let rows = output.rows {
-            return settled(
-                rows.tableByteCount(
-                    sequences: segment.firstSequence..<segment.nextSequence,
-                    format: .short))
-        }
+    private func indexChange(_ output: OutputSizes, _ tally: SegmentTally) -> Int {
+        if let tableBytes = output.tableBytes { return settled(tableBytes) }
         guard
             let table = tables.tables.first(where: { $0.sequences.contains(segment.firstSequence) })
         else { return 0 }
@@ -143,7 +147,7 @@ struct SegmentForecast<D: Disk> {
     }
 
     /// The tree loses the leaves that a pruned run folds into subtrees.
-    private func treeChange(_ output: Output, _ tally: SegmentTally) -> Int {
+    private func treeChange(_ output: OutputSizes, _ tally: SegmentTally) -> Int {
         let folded =
             Int(segment.nextSequence.value - segment.firstSequence.value) - output.treeNodes
         return -min(folded, tally.expired + tally.pruned) * Digest.byteCount

@@ -38,6 +38,19 @@ package struct MadeSegment: Equatable, Sendable {
 
 /// The making of one output, and of what stands beside it. Depends on no other output, so several
 /// may run at once, each on a thread and a disk of its own.
+///
+/// One pass verifies the input and writes the output, with the summary and the columns. A scan before
+/// it looks for the first change. It reads a compressed input to the end, because that format needs the
+/// output's length in advance.
+///
+/// A node that is the only voter then drops the output from the page cache, reads it, and compares its
+/// digest, because no peer could repair it. After a mismatch it keeps the input, and tries again.
+///
+/// A majority that compacted the same edit would outvote the last true copy. So a node checks its
+/// inputs against the manifest, and its outputs against its tree, which doubles or triples the hashing.
+/// After a mismatch it records the edit and repairs the input. It also refuses fetched segments that
+/// contradict its tree, raises the alarm, and stays behind. Leaves are not compared under rules before
+/// 3, or while the tree is damaged or being rebuilt.
 package struct SegmentMaking: Sendable {
     let input: CompactionInput
     let rules: CompactionRules

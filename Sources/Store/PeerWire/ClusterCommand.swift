@@ -10,7 +10,7 @@ package struct ClusterCommand: Equatable, Sendable {
         case transfer(to: NodeID)
         /// All that was acknowledged is to be in sealed segments.
         case seal
-        /// What such an order would do, from the segment at this place of the archive on. Changes
+        /// Estimates the effect of a compaction order, from this `EstimateCursor` on. Changes
         /// nothing. With `readers` it counts their losses too.
         case estimate(CompactionOrder, from: UInt64, readers: [ReaderScope]? = nil)
         /// The legal holds behind this unique_id. Changes nothing.
@@ -38,7 +38,17 @@ package struct ClusterCommand: Equatable, Sendable {
             // A leader that does not know the newest rules raises them to its own, and calls that done.
             case .raiseRules: LogRules.newest.spoken
             case .copy: .v11
+            // An older leader would take the cursor for a place after the last segment.
+            case .estimate(_, let from, _) where EstimateCursor(from).ticket > 0: .v11
             default: .v10
+            }
+        }
+
+        /// Whether it changes nothing, so that its outcome is never unknown.
+        package var isReadOnly: Bool {
+            switch self {
+            case .estimate, .holds, .members, .retention, .caseHolds, .coverage, .heldEvents: true
+            case .transfer, .seal, .change, .raiseRules, .copy: false
             }
         }
     }

@@ -1,6 +1,10 @@
 package import Records
 
 /// How far expiry has come on a node. Earlier events may be gone, and no later one has expired.
+///
+/// It comes from the manifest that a slice was read with; only exports read pruned entries. Exact
+/// ranges would mean reading the segments that a filter skips, and would tell readers about events that
+/// they may not see.
 package struct ExpiryHorizon: Comparable, Sendable {
     /// The sequence after the newest expired event.
     package let before: Sequence

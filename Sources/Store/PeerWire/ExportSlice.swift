@@ -7,6 +7,8 @@ package struct ExportOptions: Equatable, Sendable {
     package var includesRemoved: Bool = false
     /// The response has no rows, but the places of all revisions of each match.
     package var listsRevisions: Bool = false
+    /// The response has a `ParquetPart` instead of rows in JSON.
+    package var isParquet: Bool = false
     /// Revisions before this sequence get no row and no place. Removed ones are still counted.
     package var rowsFrom: Sequence = .zero
     /// `ExportSlice.revisionsFrom` of the previous response.
@@ -15,14 +17,15 @@ package struct ExportOptions: Equatable, Sendable {
     package init() {}
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
-        includesRemoved = try cursor.integer(bytes, as: UInt8.self) != 0
+        let flags: UInt8 = try cursor.integer(bytes)
+        (includesRemoved, isParquet) = (flags & 1 != 0, flags & 2 != 0)
         listsRevisions = try cursor.integer(bytes, as: UInt8.self) != 0
         rowsFrom = Sequence(try cursor.integer(bytes))
         revisionsFrom = Sequence(try cursor.integer(bytes))
     }
 
     func append(to payload: inout [UInt8]) {
-        payload.append(includesRemoved ? 1 : 0)
+        payload.append((includesRemoved ? 1 : 0) | (isParquet ? 2 : 0))
         payload.append(listsRevisions ? 1 : 0)
         payload.append(littleEndian: rowsFrom.value)
         payload.append(littleEndian: revisionsFrom.value)

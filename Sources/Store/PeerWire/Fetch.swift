@@ -11,6 +11,9 @@ package enum FetchItem: Equatable, Sendable {
     case chunkDigests(SegmentName)
     /// One chunk of it.
     case chunk(SegmentName, number: UInt32)
+    /// The chunk as a zstd frame, or uncompressed if that has the same length. Only gateways ask
+    /// for it.
+    case frame(SegmentName, number: UInt32)
     /// An entry of this checksum at this place in the log.
     case entry(LogIndex, checksum: UInt32)
     /// The entry at this place in the log, whichever that is.
@@ -25,7 +28,12 @@ package enum FetchItem: Equatable, Sendable {
     case entries(after: LogIndex)
 
     /// Who speaks less does not know it.
-    package var spoken: PeerVersion { if case .entries = self { .v11 } else { .v10 } }
+    package var spoken: PeerVersion {
+        switch self {
+        case .entries, .frame: .v11
+        default: .v10
+        }
+    }
 
     /// Whether the answer ends with a signed checkpoint.
     package var endsWithNote: Bool {
@@ -40,7 +48,7 @@ package enum FetchItem: Equatable, Sendable {
         switch self {
         case .manifest: .manifestPart(from: offset)
         case .stateTable(let seal): .stateTablePart(seal, from: offset)
-        case .chunkDigests, .chunk, .entry, .entryAt, .manifestPart, .stateTablePart, .tree,
+        case .chunkDigests, .chunk, .frame, .entry, .entryAt, .manifestPart, .stateTablePart, .tree,
             .entries:
             nil
         }
@@ -87,6 +95,7 @@ package struct Fetch: Equatable, Sendable {
         case 7: item = .manifestPart(from: offset)
         case 8: item = .stateTablePart(index, from: offset)
         case 50 where index.value < LogIndex.limit: item = .entries(after: index)
+        case 51: item = .frame(name, number: second)
         default:
             guard let asked = TreeItem(kind: kind, index.value, first, second) else {
                 throw ByteDefect(offset: payload.lowerBound + 8)
@@ -111,6 +120,7 @@ package struct Fetch: Equatable, Sendable {
                 (8, seal, Self.low(offset), Self.high(offset))
             case .tree(let item): item.encoded
             case .entries(let index): (50, index, 0, 0)
+            case .frame(let name, let number): (51, name.firstIndex, name.generation, number)
             }
         payload.append(kind)
         payload.append(littleEndian: index.value)

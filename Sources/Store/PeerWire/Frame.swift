@@ -44,6 +44,8 @@ package enum FrameKind: UInt8, Sendable {
     /// The node is crashing in the read with this `ReadFingerprint`.
     case readCrashed = 56
     case leaseGrants = 57
+    /// A `StoredSlice`. Since protocol 11.
+    case storedRows = 58
 
     /// Whether it says what the sender has, or grants: it counts from a known disk only.
     package var isAnswer: Bool {

@@ -81,6 +81,21 @@ package struct CoveragePage: Equatable, Sendable {
     }
 }
 
+/// `from` and `next` of an estimate. The value rises with each page.
+package struct EstimateCursor: Equatable, Sendable {
+    private static let placeBits: Int = 24
+
+    package let value: UInt64
+
+    package init(_ value: UInt64) { self.value = value }
+    package init(place: UInt64, ticket: UInt64) { value = ticket << Self.placeBits | place }
+
+    /// The offset of the next segment.
+    package var place: UInt64 { value & (1 << Self.placeBits - 1) }
+    /// Zero until a page had no segments because its time was over.
+    package var ticket: UInt64 { value >> Self.placeBits }
+}
+
 /// What a run would do to some of the archived segments.
 package struct CompactionEstimate: Equatable, Sendable {
     /// Segments of one page.
@@ -103,7 +118,7 @@ package struct CompactionEstimate: Equatable, Sendable {
     }
 
     package var rows: [Row] = []
-    /// The place of the segment behind the last row; zero behind the last of all.
+    /// The `EstimateCursor` of the next page; zero after the last.
     package var next: UInt64 = 0
     /// nil unless events would be dropped.
     package var drop: DropPreview?

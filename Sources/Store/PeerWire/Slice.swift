@@ -72,11 +72,15 @@ package struct SliceRequest: Equatable, Sendable {
     package var check: MissingCheck?
     /// The members of audit events in the forms `rows` and `export`.
     package var fields: RowFields = .all
+    /// Whether the node may answer with a `StoredSlice`. Needs protocol 11.
+    package var takesStored: Bool = false
 
     /// In the byte of the form: `check` follows.
     private static let checkBit: UInt8 = 0x80
     /// In the same byte: `fields` follows.
     private static let fieldsBit: UInt8 = 0x40
+    /// In the byte of `waits`: `takesStored`.
+    private static let storedBit: UInt8 = 0x02
 
     package init(
         from: Sequence, until: Sequence?, form: Form, byteLimit: UInt32, filter: EventFilter
@@ -110,7 +114,8 @@ package struct SliceRequest: Equatable, Sendable {
         if form == .runs { runs = try RunSelection(&cursor, bytes) }
         matchLimit = try cursor.integer(bytes)
         byteLimit = try cursor.integer(bytes)
-        waits = try cursor.integer(bytes, as: UInt8.self) != 0
+        let flags: UInt8 = try cursor.integer(bytes)
+        (waits, takesStored) = (flags & ~Self.storedBit != 0, flags & Self.storedBit != 0)
         let count = Int(try cursor.integer(bytes, as: UInt16.self))
         guard count <= Self.nameLimit else { throw ByteDefect(offset: cursor.offset - 2) }
         for _ in 0..<count {
@@ -136,7 +141,7 @@ package struct SliceRequest: Equatable, Sendable {
         if form == .runs { runs.append(to: &payload) }
         payload.append(littleEndian: matchLimit)
         payload.append(littleEndian: byteLimit)
-        payload.append(waits ? 1 : 0)
+        payload.append((waits ? 1 : 0) | (takesStored ? Self.storedBit : 0))
         payload.append(littleEndian: UInt16(named.count))
         for sequence in named { payload.append(littleEndian: sequence.value) }
         filter.append(toSlice: &payload)

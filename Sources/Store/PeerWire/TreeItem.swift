@@ -25,6 +25,9 @@ package enum TreeItem: Equatable, Sendable {
     /// The size of the newest committed checkpoint, as 8 bytes. Only a leader responds, after a
     /// majority has confirmed that it leads.
     case checkpointSize
+    /// Tells the leader that a request waits for the events so far to be signed. There is no response.
+    /// Its kind is that of `checkpointSize`, so a leader of protocol 10 only responds in vain.
+    case earlyCheckpoint
     /// Whether the log has an anchor of this holder, at this size or a larger one. If not, the leader
     /// proposes one and responds `damaged` until it is committed.
     case anchor(holder: UInt64, size: UInt64)
@@ -41,7 +44,7 @@ package enum TreeItem: Equatable, Sendable {
         case 14 where index < LogIndex.limit: self = .moment(Timestamp(microseconds: Int64(index)))
         case 15 where index < LogIndex.limit: self = .run(from: Sequence(index), count: first)
         case 16 where index < LogIndex.limit: self = .consistency(from: index)
-        case 31: self = .checkpointSize
+        case 31: self = first == 1 ? .earlyCheckpoint : .checkpointSize
         case 30 where index < LogIndex.limit:
             self = .inclusionPath(Sequence(index), size: UInt64(second) << 32 | UInt64(first))
         case 40 where index < LogIndex.limit:
@@ -55,6 +58,7 @@ package enum TreeItem: Equatable, Sendable {
         case .checkpoint: (9, .zero, 0, 0)
         case .key: (10, .zero, 0, 0)
         case .checkpointSize: (31, .zero, 0, 0)
+        case .earlyCheckpoint: (31, .zero, 1, 0)
         case .tile(let level, let number, let width): (11, LogIndex(number), level, width)
         case .leafEntries(let number, let width): (12, LogIndex(number), 0, width)
         case .inclusion(let sequence): (13, LogIndex(sequence.value), 0, 0)

@@ -30,6 +30,10 @@ package struct ArchiveSource<D: Disk>: EntrySource {
 
     package func entry(at place: Place) throws(ReadFailure) -> Entry { try reader.read(place) }
 
+    package func stored(_ range: Range<Int>, of file: String) -> StoredBytes? {
+        try? disk.readStored(file, in: range)
+    }
+
     package func places(
         of place: Int, in manifest: Manifest
     ) throws(ReadFailure) -> SegmentCatalogue { try archive.places(of: place, in: manifest) }
@@ -58,6 +62,10 @@ package struct ArchiveSource<D: Disk>: EntrySource {
             let range = range ?? 0..<byteCount
             return try disk.read(file, at: range.lowerBound, count: range.count)
         } catch { throw .disk(error) }
+    }
+
+    package func storedFrame(_ number: Int, of file: String) throws(ReadFailure) -> [UInt8]? {
+        do { return try disk.storedFrame(number, of: file) } catch { throw .disk(error) }
     }
 
     package func byteCount(of file: String) throws(ReadFailure) -> Int? {

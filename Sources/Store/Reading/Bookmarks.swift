@@ -105,7 +105,7 @@ package final class Bookmarks {
     }
 
     /// Saves the read's bookmark, if the read stopped at its byte limit and has more to return.
-    func save(_ reading: SliceReading) {
+    func save(_ reading: borrowing SliceReading) {
         let byteLimit = Int(reading.job.request.byteLimit)
         guard var bookmark = reading.bookmark, reading.found.rows.count >= byteLimit,
             reading.next < reading.job.head.next

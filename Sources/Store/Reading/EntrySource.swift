@@ -12,6 +12,9 @@ package protocol EntrySource {
 
     func entry(at place: Place) throws(ReadFailure) -> Entry
 
+    /// A range of a segment as its file holds it, unverified; nil if it cannot be read that way.
+    func stored(_ range: Range<Int>, of file: String) -> StoredBytes?
+
     /// The entry offsets of an archived segment. `place` is the segment's index in the manifest.
     func places(of place: Int, in manifest: Manifest) throws(ReadFailure) -> SegmentCatalogue
 
@@ -27,6 +30,9 @@ package protocol EntrySource {
     /// Bytes of a file (nil range: all of them); nil when there is no such file.
     func contents(of file: String, range: Range<Int>?) throws(ReadFailure) -> [UInt8]?
 
+    /// The zstd frame of a segment's chunk; nil unless it is stored compressed and intact.
+    func storedFrame(_ number: Int, of file: String) throws(ReadFailure) -> [UInt8]?
+
     /// The file's size; nil when there is no such file.
     func byteCount(of file: String) throws(ReadFailure) -> Int?
 
@@ -37,6 +43,10 @@ package protocol EntrySource {
 }
 
 extension EntrySource {
+    package func storedFrame(_ number: Int, of file: String) throws(ReadFailure) -> [UInt8]? { nil }
+
+    package func stored(_ range: Range<Int>, of file: String) -> StoredBytes? { nil }
+
     /// Reads a log entry from the tail or the archive.
     package func entry(
         at index: LogIndex, in catalogue: Catalogue

@@ -62,7 +62,7 @@ struct FoundMatches: Sendable {
     /// Rows that have reached 8 KiB will probably fill the slice. Growing in steps would copy them all.
     @inline(__always)
     mutating func expectRows(upTo byteLimit: Int) {
-        guard rows.count >= 8_192, rows.capacity < byteLimit, byteLimit <= 1 << 20 else { return }
+        guard rows.count >= 8_192, rows.capacity < byteLimit, byteLimit <= 2 << 20 else { return }
         rows.reserveCapacity(byteLimit + 8_192)
         matches.reserveCapacity(min(matches.count * (byteLimit / 6_144), 8_192))
     }

@@ -179,8 +179,11 @@ package struct ReadContext {
                 head.next = last.records.start(isFalling: !request.isFalling)
             }
         } else {
+            let isLookup: Bool = request.form == .records || request.form == .places
+            let end: Sequence = isLookup ? ledger.endOfMatches(request.filter) : .greatest
             (pieces, head.next) =
-                request.isFalling ? falling(through: stretch) : rising(through: stretch)
+                request.isFalling
+                ? falling(through: stretch.clamped(to: .zero..<end)) : rising(through: stretch)
             // Beyond the times that are asked for there is nothing to look at.
             if request.isFalling, head.next <= stretch.lowerBound { head.next = whole.lowerBound }
             if !request.isFalling, head.next >= stretch.upperBound { head.next = whole.upperBound }

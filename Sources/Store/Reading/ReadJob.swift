@@ -10,15 +10,15 @@ package import SegmentLog
 
 /// Reading that was decided on: which records of which entries, for whom.
 package struct ReadJob: Sendable {
-    /// Bytes of rows after which any answer ends, the history of one event too; what one more row
-    /// can add still fits a frame.
+    /// Bytes of rows in a node's response, so that one more row still fits a frame. For an event with a longer
+    /// history, replay it by `unique_id`.
     static let rowBytes = 12 * 1_024 * 1_024
-    /// Bytes of entries after which a slice ends: some milliseconds of the reader's time.
+    /// Bytes of entries after which a slice of the log ends: some milliseconds of a reader's time.
     package static let entryBytes = 4 * 1_024 * 1_024
     /// Bytes that a filter's tests may read in one slice. It ends after the record that passes them.
     package static let filterBytes: Int = 16 * 1_024 * 1_024
-    /// Matches that are held against the newest revisions at once, on the node's loop. A slice ends
-    /// there.
+    /// Matches after which a slice of the log ends. The node's loop compares them with the newest revisions at
+    /// once.
     package static let settledMatches = 2_048
     /// Matches among the events in memory that a slice finds at least, however few are wanted: most may be
     /// revisions that were replaced.
@@ -27,7 +27,7 @@ package struct ReadJob: Sendable {
     package static let placedEntries = 512
     /// Revisions of one unique_id that are looked up for one slice, on the node's loop. It ends there.
     package static let namedRevisions = 1_024
-    /// The same for its history, whose rows have no room in one answer before.
+    /// Revisions in an event's history. For more, replay it by `unique_id`.
     package static let historyRevisions = 65_536
     /// Events whose earlier revisions are looked up for one slice, on the node's loop. It ends there.
     static let listedEvents: Int = 256
@@ -135,6 +135,7 @@ package struct ReadJob: Sendable {
     package func run(
         _ source: any EntrySource, bookmarks: Bookmarks? = nil, leaf: inout Leaf
     ) -> Ending {
+        if let frame = storedSliceFrame(source) { return .answered(frame) }
         if var count = ColumnCount(self, source), var slice = count.run(head) {
             noteRemovals(in: &slice.head, source)
             var frame: [UInt8] = []
@@ -163,15 +164,16 @@ package struct ReadJob: Sendable {
         var head = head
         head.next = reading.next
         noteRemovals(in: &head, source)
-        let slice = UnsettledSlice(
+        var slice = UnsettledSlice(
             client: client, request: request, layout: layout, head: head, indexed: indexed,
             found: reading.found, fingerprint: fingerprint)
+        if request.export.isParquet { slice.preparePages() }
         if let before = request.filter.newestBefore, before > indexed { return .unsettled(slice) }
         if request.export.listsRevisions { return .unsettled(slice) }
         return .answered(slice.frame)
     }
 
-    private func noteRemovals(in head: inout RowsHead, _ source: any EntrySource) {
+    func noteRemovals(in head: inout RowsHead, _ source: any EntrySource) {
         head.horizon = horizon(source)
         head.missing = missingPlan?.missing(from: self, next: head.next, source) ?? []
     }

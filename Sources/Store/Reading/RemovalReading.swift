@@ -4,6 +4,10 @@ import Records
 package import SegmentLog
 
 /// Turns the administrative events of removals into rows, for one slice.
+///
+/// A row comes after the events that it names, so it does not matter whether the node that served them
+/// had swapped its files. An erasure's sequences and owner are in the state for good. If the leader
+/// could not tell the owner, every reader gets the row.
 struct RemovalReading: Sendable {
     private let reach: EventReach
     private let restart: ReaderRestart?

@@ -1,4 +1,5 @@
 import Bytes
+import ExportFormat
 import PeerWire
 import Records
 import RevisionTables
@@ -8,8 +9,9 @@ import SegmentLog
 // - records are looked at in the order of the reading, each once; `next` stands behind the last one
 // - a match that the archived revisions know to be replaced is not found
 
-/// One job on its way through the files.
-struct SliceReading {
+/// One job on its way through the files. It is not copyable, because the optimizer would otherwise copy
+/// it for each record.
+struct SliceReading: ~Copyable {
     /// An error that ends the read early.
     enum Obstacle: Error {
         /// An entry of the piece cannot be read.
@@ -25,6 +27,7 @@ struct SliceReading {
     let filter: EventFilter
     private let compiled: CompiledFilter
     private let candidates: ColumnCandidates?
+    private let unfiltered: UnfilteredRows?
     /// Bytes that the filter's tests have read.
     private var filterBytes: Int = 0
     let options: ExportOptions
@@ -67,7 +70,13 @@ struct SliceReading {
             isOpen ? max(asked, ReadJob.openMatches) : asked,
             // So a table always fits a frame.
             isSettled || job.request.form.isTable ? settled : .max)
-        byteLimit = min(Int(job.request.byteLimit), ReadJob.rowBytes)
+        // Pages are several times smaller than their rows. But the node's loop may have to make
+        // those of a settled slice.
+        let shrinkage: Int = options.isParquet && !isSettled ? 4 : 1
+        byteLimit = min(Int(job.request.byteLimit) * shrinkage, ReadJob.rowBytes)
+        unfiltered =
+            candidates == nil
+            ? UnfilteredRows(job, compiled, matchLimit: matchLimit, byteLimit: byteLimit) : nil
         room = job.entryLimit
         next = job.head.next
     }
@@ -258,6 +267,11 @@ struct SliceReading {
         // Records say their length, so a falling reading goes through them before it takes them.
         var passed: [StoredHead] = []
         while sequence < range.upperBound {
+            if let unfiltered, sequence >= range.lowerBound {
+                try unfiltered.take(
+                    from: &sequence, at: &offset, of: entry, until: range.upperBound, into: &found)
+                guard sequence < range.upperBound else { break }
+            }
             let stored = try head(entry, at: offset)
             let end: Sequence = sequence.advanced(by: stored.sequenceCount)
             if isFalling, end > range.lowerBound {
@@ -402,6 +416,9 @@ struct SliceReading {
             .records:
             break
         case .export where options.listsRevisions: break
+        case .export where options.isParquet:
+            ParquetPart.appendDraft(record, in: bytes, recordedAt: recordedAt, to: &found.rows)
+            found.expectRows(upTo: byteLimit)
         case .rows, .export:
             found.appendRow(
                 record, in: bytes, sequence, recordedAt,

@@ -1,4 +1,6 @@
 import Bytes
+import Compression
+import ExportFormat
 package import Ledger
 package import PeerWire
 import Records
@@ -18,6 +20,25 @@ package struct UnsettledSlice: Sendable {
     var revisions: [EventPlace] = []
     /// The sequence at which the next slice resumes an unfinished list of revisions.
     var revisionsFrom: Sequence = .zero
+    /// The `ParquetPart` that the reader thread made. It is outdated if settling drops a row.
+    var prepared: (rowCount: Int, part: [UInt8])?
+
+    mutating func preparePages() { prepared = (rowCount, parquetPart) }
+
+    /// The number of matches that are not left out.
+    private var rowCount: Int { found.matches.count { !$0.isLeftOut } }
+
+    private var parquetPart: [UInt8] {
+        if let prepared, prepared.rowCount == rowCount { return prepared.part }
+        var rows: [(sequence: Sequence, row: Range<Int>)] = []
+        rows.reserveCapacity(found.matches.count)
+        for match in found.matches where !match.isLeftOut && !match.row.isEmpty {
+            rows.append((match.place.sequence, match.row))
+        }
+        return ParquetPart.encode(
+            rows, of: found.rows.span, resources: request.filter.resources,
+            compress: Zstandard().compress)
+    }
 
     /// Drops matches that have a later revision or were erased meanwhile. Returns the number of
     /// lookups.
@@ -104,10 +125,14 @@ package struct UnsettledSlice: Sendable {
 
     /// The response frame, in pieces: the rows stay in the buffer in which they were rendered.
     package var frame: [[UInt8]] {
-        let matches: [FoundMatches.Match] =
-            request.form == .export ? found.matches.filter { !$0.isLeftOut } : found.matches
+        var matches: [FoundMatches.Match] = found.matches
+        if request.form == .export, rowCount < matches.count {
+            matches.removeAll { $0.isLeftOut }
+        }
         var rows = found.rows
-        if matches.reduce(0, { $0 + $1.row.count }) < rows.count {
+        if request.export.isParquet {
+            rows = parquetPart
+        } else if matches.reduce(0, { $0 + $1.row.count }) < rows.count {
             rows = matches.flatMap { found.rows[$0.row] }
         }
         var slice = Slice(head: head)
@@ -120,7 +145,8 @@ package struct UnsettledSlice: Sendable {
             .removed, .removalRecords, .records:
             slice.places = matches.map(\.place)
         case .export:
-            slice.places = request.export.listsRevisions ? revisions : matches.map(\.place)
+            let placed = request.export.isParquet ? matches.suffix(1) : matches[...]
+            slice.places = request.export.listsRevisions ? revisions : placed.map(\.place)
             slice.rows = exportHead
             for match in found.matches where match.kind == .leftOutExpired {
                 slice.head.expiredCount += UInt64(match.count)

@@ -2,7 +2,7 @@ package import Bytes
 
 /// A named legal hold on all events in a scope, present and future. From `LogRules.v4` on.
 package struct CaseHold: Equatable, Sendable {
-    /// Case holds of a cluster. One more is refused, as `SharedRoom` says.
+    /// Case holds of a cluster. One more is refused, except within an application's reserve.
     package static let limit: Int = 100
     /// Bytes of a reason. A longer one is malformed.
     package static let reasonBytes: Int = 1_000

@@ -4,6 +4,13 @@ package import Bytes
 ///
 /// Times in the log only rise. So a clock that is set back leaves the log's time standing still, and
 /// nothing tells which events had arrived by a moment between `from` and `until`.
+///
+/// The directory lists each step back of over a minute, and gateways refuse times of recording within
+/// one. A gap of at least nine tenths of the step in the log's times shows that the clock had been
+/// ahead. Without one it counts as behind. An idle time looks like a gap, and so does what cannot be
+/// read. So the error reaches back to the earliest gap within a window, or to before a log that began
+/// within it. The window is a week for a step of an hour or more, and shrinks with the step: three
+/// hours for a minute.
 package struct ClockError: Equatable, Sendable {
     /// A clock that is set back by less is not recorded: clients' clocks differ by as much.
     package static let leastMicroseconds: Int = 60_000_000

@@ -287,7 +287,7 @@ package struct Erasure: Equatable, Sendable {
     /// The slug of the event's application; nil if it is not known, as always before `LogRules.v5`.
     package var owner: String?
 
-    /// Of `events`. A full list is continued from the index.
+    /// Revisions that an erasure lists, the newest ones. A full list is continued from the index.
     package static let eventLimit: Int = 100_000
 
     package init(

@@ -93,8 +93,10 @@ package struct EntryHeader: Equatable, Sendable {
     }
 
     /// Reads the header at `offset`, checking its form and that `byteCount` bytes are there, but
-    /// not the checksum.
-    package init(decoding bytes: Span<UInt8>, at offset: Int) throws(EntryDefect) {
+    /// not the checksum. Without `hasBody`, only the header has to be there.
+    package init(decoding bytes: Span<UInt8>, at offset: Int, hasBody: Bool = true)
+        throws(EntryDefect)
+    {
         let available = bytes.count - offset
         guard available >= Self.encodedSize else {
             throw .truncated(have: available, need: Self.encodedSize)
@@ -111,7 +113,7 @@ package struct EntryHeader: Equatable, Sendable {
         guard length <= Limits.entryBytes, bodyLength <= length,
             Int(length) == Self.paddedSize(bodyByteCount: Int(bodyLength))
         else { throw .length(length) }
-        guard available >= Int(length) else {
+        guard !hasBody || available >= Int(length) else {
             throw .truncated(have: available, need: Int(length))
         }
         self.kind = kind
@@ -168,6 +170,18 @@ package struct EntryHeader: Equatable, Sendable {
     package mutating func seal(into bytes: inout [UInt8], at offset: Int = 0) {
         precondition(
             bytes.count - offset == byteCount, "\(bytes.count - offset) bytes are not \(byteCount)")
+        put(into: &bytes, at: offset)
+        checksum = Self.checksum(of: bytes.span, at: offset, byteCount: byteCount)
+        bytes.put(littleEndian: checksum, at: offset + 52)
+    }
+
+    /// Appends the header as its entry begins with it.
+    package func append(to bytes: inout [UInt8]) {
+        bytes.append(contentsOf: repeatElement(0, count: Self.encodedSize))
+        put(into: &bytes, at: bytes.count - Self.encodedSize)
+    }
+
+    private func put(into bytes: inout [UInt8], at offset: Int) {
         bytes[offset] = Self.format
         bytes[offset + 1] = kind.rawValue
         bytes.put(littleEndian: UInt16(0), at: offset + 2)
@@ -179,7 +193,6 @@ package struct EntryHeader: Equatable, Sendable {
         bytes.put(littleEndian: previousChecksum, at: offset + 36)
         bytes.put(littleEndian: timestamp.microseconds, at: offset + 40)
         bytes.put(littleEndian: UInt32(bodyByteCount), at: offset + 48)
-        checksum = Self.checksum(of: bytes.span, at: offset, byteCount: byteCount)
         bytes.put(littleEndian: checksum, at: offset + 52)
     }
 }

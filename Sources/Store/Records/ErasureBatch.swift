@@ -2,8 +2,12 @@ import Bytes
 
 /// An order to erase many unique_ids, from `LogRules.v4` on. It goes from a gateway to the leader,
 /// who proposes an ERASE entry with its own record for each of them.
+///
+/// So verifiers, sinks and restores know nothing of batches. The price is about 400 bytes of log for
+/// each id, which outweighs small events. A batch is not atomic. Its entries keep no result for
+/// retries, because ten batches would displace those of all other commands.
 package struct ErasureBatch: Equatable, Sendable {
-    /// Unique_ids of one order. More are refused.
+    /// Ids in a batch of erasures. More are refused.
     package static let limit: Int = 1_000
     /// Marks of one order, which the leader closes in one step.
     package static let markLimit: Int = 100

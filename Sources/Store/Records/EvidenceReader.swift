@@ -19,7 +19,7 @@ package struct EvidenceReader {
         package var hasUnsignedTimes: Bool = false
         /// Whether the line has `written_by_name`, which is in no record.
         package var hasWriterName: Bool = false
-        /// The number of expired events, if the line stands for a subtree of them. `leafHash` is
+        /// The number of left-out events, if the line stands for a subtree of them. `leafHash` is
         /// then the subtree's root, and `recordedAt` is absent.
         package var subtreeCount: UInt64?
     }
@@ -62,16 +62,17 @@ package struct EvidenceReader {
     private func subtree(
         _ first: Sequence, _ root: String, _ line: Span<UInt8>, _ expected: inout [UInt8]
     ) throws(Defect) -> Line {
+        let reason: EvidenceRow.Reason = text("left_out", line) == "other" ? .other : .expired
         guard let count = integer("count", line), count > 0, count.nonzeroBitCount == 1,
-            count.trailingZeroBitCount
-                <= min(Subtree.heightLimit, first.value.trailingZeroBitCount),
+            count.trailingZeroBitCount <= first.value.trailingZeroBitCount,
+            reason == .other || count.trailingZeroBitCount <= Subtree.heightLimit,
             let hash = Base64.decode(root), hash.count == Digest.byteCount
         else { throw .malformed }
         let subtree = Subtree(
             first: first, height: count.trailingZeroBitCount, hash: Digest(hash))
-        EvidenceRow.append(subtree, to: &expected)
+        EvidenceRow.append(subtree, reason, to: &expected)
         return Line(
-            sequence: first, recordedAt: .absent, reason: .expired, leafHash: subtree.hash,
+            sequence: first, recordedAt: .absent, reason: reason, leafHash: subtree.hash,
             subtreeCount: UInt64(count))
     }
 

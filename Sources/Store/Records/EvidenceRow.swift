@@ -62,12 +62,14 @@ package enum EvidenceRow {
         return signed
     }
 
-    /// Appends expired events of which only the hash of their subtree is left.
-    package static func append(_ subtree: Subtree, to output: inout [UInt8]) {
+    /// Appends events that are left out, as the hash of their subtree.
+    package static func append(
+        _ subtree: Subtree, _ reason: Reason = .expired, to output: inout [UInt8]
+    ) {
         var hash: [UInt8] = []
         subtree.hash.append(to: &hash)
         var object = JSONObjectWriter(to: &output)
-        object.member("left_out", Reason.expired.rawValue, to: &output)
+        object.member("left_out", reason.rawValue, to: &output)
         object.member("sequence", subtree.first.value, to: &output)
         object.member("count", UInt64(subtree.count), to: &output)
         object.member("subtree", Base64.encode(hash), to: &output)

@@ -1,7 +1,18 @@
 package import Bytes
 
 // Leases give one holder at a time the right to deliver or read. From `LogRules.v4` on, the log has
-// only holders and positions, and the leader times the terms (docs/internals/directory.md).
+// only holders and positions, and the leader times the terms (docs/internals/gateway.md).
+//
+// Rejected:
+// - Ends in the log's time: that time stands still after a leader's clock was ahead.
+// - An entry for each renewal: one idle sink writes a million entries a year.
+// - Expiry only in the leader's memory: gateways could not tell a delivering sink from an abandoned
+//   one.
+// - A subscription's page without a lease: two readers of one position would each take some of the
+//   events.
+//
+// Logs of rules 3 have an entry for each renewal, with an end in the log's time: 20 s for mail,
+// otherwise 60 s. Such a lease ends one term after the log was raised.
 
 /// The work that a lease gives to one gateway or reader.
 package enum LeaseSubject: Hashable, Comparable, Sendable {

@@ -1,5 +1,4 @@
 /// Every bound of the formats and of the queues that the deciders keep, with what happens at it.
-/// docs/reference/limits.md is compared with this file by `tools/tidy`.
 package enum Limits {
     /// Bytes of unique_id, host_name and updated_in. Longer is `invalid-param`, "too long".
     package static let shortStringBytes = 255
@@ -7,7 +6,7 @@ package enum Limits {
     package static let longStringBytes = 1_024
     /// Bytes of a time in digits. Longer is `invalid-param`, "not a time".
     package static let timeBytes = 64
-    /// Bytes of a start_time or stop_time with names of months or zones. Longer is "not a time" too.
+    /// Bytes of a start_time or stop_time with names of months or zones. Longer is "not a time".
     package static let wordedTimeBytes: Int = 128
     /// Bytes of notes as sent. Longer is `invalid-param`, "too long".
     package static let notesBytes = 65_536

@@ -2,6 +2,10 @@ package import Bytes
 
 /// An order to erase administrative records that quote a text, from `LogRules.v4` on. It goes from
 /// a gateway to the leader, who proposes an ERASE entry for it. The text is no part of either.
+///
+/// `QuotingRecord` limits which records qualify, so no search term can wipe the trail of users, tokens,
+/// holds or erasures. Commands quote text too, such as alert rules. All commands before such an erasure
+/// lose those parts, so the log need not know the text.
 package struct RecordErasure: Equatable, Sendable {
     /// Bytes of all summaries of one order. Further records wait for the next.
     package static let summaryBytes: Int = 32 * 1_024

@@ -4,6 +4,17 @@ package import Bytes
 ///
 /// A stub starts with a length and a resource, like every stored record. Then comes the leaf entry,
 /// which holds sequence and recorded_at; docs/reference/record-format.md has the tables.
+///
+/// A start's text repeats in its stop, so after compression a start costs little more than its 48
+/// random bytes of digest and salt. A stub needs the leaf's commitment (32) for proofs, the salt (16)
+/// for the receipt of a repeated post, and enough of the digest to recognise that post. So a stub is
+/// always larger than a start without notes, and a changed segment makes up for it:
+/// - A short stub keeps 128 bits in place of the digest. Half of them depend on the salt, so no writer
+///   can prepare two contents that collide.
+/// - Records that stay omit their digest, which `RecordDigests` recomputes.
+///
+/// Sequence and time would follow from the entry. They stay, for about 4 compressed bytes, so that a
+/// stub can be read alone.
 package enum RecordStub: Equatable, Sendable {
     /// A compacted record. Keeps enough to give a retried post its original receipt and, since
     /// `LogRules.v3`, to identify the event's owner.

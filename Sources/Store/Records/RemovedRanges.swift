@@ -6,11 +6,12 @@ import JSON
 /// A range holds no audit event that its audience can still read. It may span any other sequence,
 /// so a step usually needs one range for each segment and application.
 package struct RemovedRanges: Equatable, Sendable {
-    /// The greatest `size` of one step. Beyond it the step lists nothing, and readers start again.
+    /// Ranges that one step of a compaction lists. Beyond it the step lists nothing, and readers of removals
+    /// start again.
     package static let stepLimit: Int = 262_144
-    /// The greatest `size` of one removal record. A step with more writes several records.
+    /// Ranges in one removal row, as `size` counts them. A step of a compaction with more writes several rows.
     package static let recordLimit: Int = 1_000
-    /// An audience takes as much room as this many ranges.
+    /// Ranges that each application counts as in a removal row or a step of a compaction.
     private static let audienceSize: Int = 8
 
     package enum Audience: Hashable, Sendable {

@@ -3,7 +3,7 @@ package import Bytes
 /// The cluster's schedule of compactions, which the log stores from `LogRules.v4` on. It overrides
 /// the nodes' flags.
 package struct RetentionSetting: Equatable, Sendable {
-    /// The intervals that people can choose: one minute to 100,000 days.
+    /// The interval of scheduled compactions: one minute to 100,000 days.
     package static let intervalSeconds: ClosedRange<Int64> = 60...8_640_000_000
 
     /// The leader decides for each run whether it seals first.
@@ -32,7 +32,7 @@ package struct RetentionSetting: Equatable, Sendable {
 }
 
 extension CompactionOrder {
-    /// Applications with a period of their own. More are refused.
+    /// Applications with a retention period of their own. More are refused.
     package static let applicationLimit: Int = 256
     package static let dayMicroseconds: UInt64 = 86_400_000_000
     /// The accepted policies, as error messages list them.

@@ -121,7 +121,7 @@ package struct SinkHealth: Equatable, Sendable {
 
 /// The part of a sink that stands in its own section of the state, and not in its row.
 package struct SinkHistory: Equatable, Sendable {
-    /// Ranges of one sink. With so many it pauses instead of skipping another event.
+    /// Ranges of events that a sink has skipped. With so many it pauses instead of skipping another event.
     package static let skippedLimit: Int = 1_000
 
     /// In ascending order, without overlaps, and before the sink's position.

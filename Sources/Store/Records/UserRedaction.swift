@@ -1,5 +1,9 @@
 // Removes a deleted user's personal data from directory commands: e-mail address, names,
 // telephone, company, password and identity. The id stays, and what the user might do.
+//
+// No list of deleted users is needed: COMPACT fixes the existing ones, and commands about anybody else
+// lose these fields. Administrative events name users only by id. The commands are found by reading the
+// archive, because deletions are too rare for an index.
 
 extension UserRow {
     fileprivate var redacted: UserRow {

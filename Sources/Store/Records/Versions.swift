@@ -1,5 +1,5 @@
 // The one place with the versions by which releases tell each other apart, and what each brought
-// (docs/reference/versions.md). The next change of a frame or a rule is a case more here, and a
+// (docs/guides/upgrading.md). The next change of a frame or a rule is a case more here, and a
 // named property that is asked where the frame is written or the entry applied (docs/CONTRIBUTING.md).
 // Tests walk all cases.
 
@@ -15,6 +15,10 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     package var checksCommandBasis: Bool { self >= .v11 }
     /// The response to a member's removal names the tokens of its host.
     package var namesHostTokens: Bool { self >= .v11 }
+    /// A page of an estimate may have no segments, and a cursor with a ticket.
+    package var resumesEstimates: Bool { self >= .v11 }
+    /// The slices of an export may have pages of Parquet.
+    package var makesParquet: Bool { self >= .v11 }
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
@@ -40,6 +44,13 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
 
 /// The rules by which entries are applied: state of the log, that of the genesis until an UPGRADE
 /// entry raises it. Older rules are kept here for the logs that have them.
+///
+/// Replicas compare state tables by digest, so a release that wrote one more byte would stop all older
+/// nodes. Rejected:
+/// - Raising to a release's own rules automatically: it prevents a downgrade without an administrator's
+///   decision.
+/// - A version in each entry: it does not say when a state table changes.
+/// - One number for protocol and rules: every new frame would need a step that cannot be undone.
 package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v1 = 1
     /// State tables name the rules, and the entry since which they hold.

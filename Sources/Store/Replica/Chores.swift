@@ -21,6 +21,10 @@ enum Chore: Int {
 }
 
 /// Decides which chores a turn runs. An idle chore sleeps until it is woken or its time has come.
+///
+/// It sleeps for a second at most. Alerts with a deadline and a retention schedule keep their chore
+/// awake, because the wall clock may jump. New state that a chore reads needs a `wake` where it
+/// changes, or a condition in `idleUntil`.
 struct ChoreSchedule {
     /// The longest sleep, which bounds the harm of a missing wake-up.
     private static let sleepNanoseconds: UInt64 = 1_000_000_000

@@ -231,6 +231,7 @@ package struct Replica {
 
     /// A question of a gateway for a piece of a file, for somebody who makes a backup.
     package mutating func fetch(_ fetch: Fetch, from client: ClientID, _ turn: inout Turn) {
+        if fetch.item == .tree(.earlyCheckpoint) { return tree.hasten(log, now: turn.now) }
         if fetch.item == .tree(.checkpointSize) {
             signing.requestSize(id: fetch.id, from: client, &log, &turn)
             return heed(&turn)

@@ -8,6 +8,12 @@ package import SegmentLog
 // - the set answers only while it has no gap from sequence 0 to its end
 
 /// All tables of a node's archive: a value, so that each thread has its own set of shared tables.
+///
+/// A post costs a few blocks, however many revisions its id has: at most four of a wide table. Tables
+/// of release 0.1 lack the rows for that, and their revisions are compared one by one.
+///
+/// Keys keep all 128 bits, because compaction, erasure and expiry trust them without reading a record.
+/// Among a billion ids, two share a key with a chance of about 10⁻²¹.
 package struct IndexTables: Sendable {
     /// Neighbours of one level that a merge joins. A node has at most 7 tables of each level, and
     /// of 10⁹ events no more than six levels.

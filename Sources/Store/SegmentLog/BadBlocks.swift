@@ -4,6 +4,14 @@
 // - filler is stored only in a bad block that a write or a cut covers in part
 
 /// The filler that readers see in place of blocks that the disk cannot read. Their checksums reject it.
+///
+/// `CompressedDisk` repeats a read that fails with EIO in blocks of 4 KiB. The tree's hashes have no
+/// checksum: their readers get the error, and the tree is rebuilt.
+///
+/// A start writes bad blocks after the last entry anew. If one begins exactly at an open end, it may
+/// hide an acknowledged entry, so the node asks its peers first. The kernel cannot change a part of a
+/// bad block, so a repair first overwrites it whole. An append never does: the error may pass, and the
+/// block holds earlier entries.
 package enum BadBlocks {
     /// No header, length or UTF-8 text consists of this byte.
     package static let filler: UInt8 = 0xFD

@@ -6,6 +6,21 @@ import Records
 /// In front of the writer files are zeros, and disks write a sector whole or not at all. So a cut write
 /// has left zeros in a sector that it was to fill. Of groups with a sector of zeros in them nobody can
 /// tell: those are acknowledged when a persist record covers them.
+///
+/// These wait for the record too:
+/// - The first group of a segment, because damage to the header hides what follows.
+/// - The first group after a start or a truncation, because the newest record does not yet say that the
+///   end is open.
+/// - A SEAL, because its segment is archived next.
+/// - A change of members, because a repair has to know the voters.
+/// - Everything with one voter, because nobody could help with a damaged end, and under rules below 3,
+///   because release 0.1 would cut it.
+///
+/// Rejected:
+/// - Always waiting for the record: a second wait for the disk on every event.
+/// - Announcing a group before writing it: damage in the last group would still look torn.
+/// - Writing the record at the same time as the group: after a power failure, all nodes could have the
+///   record and none the entry, and an intact cluster would refuse to start.
 enum CutWrite {
     /// Disks with larger sectors write several of these.
     static let sectorSize = 512

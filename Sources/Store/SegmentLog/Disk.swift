@@ -34,6 +34,9 @@ package protocol Disk {
     /// nil if it is not, and for other files.
     func tableDamage(of name: String) throws(DiskError) -> Int?
 
+    /// The zstd frame of a segment's chunk; nil unless it is stored compressed and has its checksum.
+    func storedFrame(_ number: Int, of name: String) throws(DiskError) -> [UInt8]?
+
     /// Makes a file of zeros that are really written. Contents and directory entry are durable on
     /// return. Fails with EEXIST when the name is taken.
     func create(_ name: String, byteCount: Int) throws(DiskError)
@@ -44,6 +47,9 @@ package protocol Disk {
 
     /// Reads like `read`, but a bad block is an error: for bytes that are written back unverified.
     func readIntact(_ name: String, at offset: Int, count: Int) throws(DiskError) -> [UInt8]
+
+    /// A range of a segment, without decompressing it; nil if it cannot be read that way now.
+    func readStored(_ name: String, in range: Range<Int>) throws(DiskError) -> StoredBytes?
 
     /// The digest of a segment's synced file, compressed or not and under any name, as the medium
     /// returns it and not the page cache. nil if it is damaged.
@@ -90,6 +96,15 @@ extension Disk {
     }
 
     package func tableDamage(of name: String) throws(DiskError) -> Int? { nil }
+
+    package func storedFrame(_ number: Int, of name: String) throws(DiskError) -> [UInt8]? { nil }
+
+    package func readStored(_ name: String, in range: Range<Int>) throws(DiskError) -> StoredBytes?
+    {
+        StoredBytes(
+            start: range.lowerBound, bytes: try read(name, at: range.lowerBound, count: range.count)
+        )
+    }
 
     package func readIntact(
         _ name: String, at offset: Int, count: Int

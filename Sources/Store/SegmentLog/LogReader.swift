@@ -12,20 +12,26 @@ package struct LogReader<D: Disk> {
         do {
             bytes = try disk.read(place.file, at: place.offset, count: place.byteCount)
         } catch { throw .disk(error) }
-        let entry: Entry
-        do {
-            entry = try Entry(verifying: bytes)
-        } catch {
-            throw .corrupt(file: place.file, offset: place.offset, defect: .entry(error))
-        }
-        guard entry.header == place.header else {
-            throw .corrupt(
-                file: place.file, offset: place.offset,
-                defect: .mismatch(
-                    found: entry.header.position, expected: place.header.position))
-        }
-        return entry
+        return try place.entry(verifying: bytes)
     }
 }
 
 extension LogReader: Sendable where D: Sendable {}
+
+extension Place {
+    /// The entry in the bytes that were read from here. Throws when they are damaged, or another entry's.
+    func entry(verifying bytes: [UInt8]) throws(ReadFailure) -> Entry {
+        let entry: Entry
+        do {
+            entry = try Entry(verifying: bytes)
+        } catch {
+            throw .corrupt(file: file, offset: offset, defect: .entry(error))
+        }
+        guard entry.header == header else {
+            throw .corrupt(
+                file: file, offset: offset,
+                defect: .mismatch(found: entry.header.position, expected: header.position))
+        }
+        return entry
+    }
+}

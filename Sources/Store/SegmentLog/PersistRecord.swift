@@ -46,11 +46,14 @@ package struct DurableEnd: Equatable, Sendable {
     }
 }
 
-/// One record of the file `persist`: how far the log was durable (docs/internals/segment-log.md).
+/// One record of the file `persist`: how far the log was durable (docs/internals/storage.md).
 ///
 /// A record is cumulative, so the newest is the only one that counts. Each has a slot of its own
 /// and two copies in it, 4 KiB apart, written with one write: no page that is lost takes both. All that
 /// a copy says is in its first sector: a crash leaves the old record there or the new one.
+///
+/// With four slots of one copy each, one lost page would make the newest record doubtful, and stop a
+/// node whose log is only torn.
 struct PersistRecord: Equatable {
     static let encodedSize = 512
     private static let changesOffset = 64

@@ -38,8 +38,8 @@ package struct VoterChange: Equatable, Sendable {
 }
 
 /// The two newest changes of the voters in a log, the older one in front. No more can matter to who
-/// repairs its end: a change begins after the one before it is committed
-/// (docs/internals/segment-log.md).
+/// repairs its end: a change begins after the one before it is committed, and the node has every change
+/// under which its acknowledgement counted (`Consensus.advanceCommit`).
 enum VoterChanges {
     static let kept = 2
     /// Bytes in a persist record, which has to fit into one sector.

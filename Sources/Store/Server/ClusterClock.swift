@@ -3,6 +3,9 @@ import Records
 import Synchronization
 
 /// The time by which a gateway works. The nodes outvote a wrong clock.
+///
+/// Each node reports the median of the members' clocks, or with fewer than three the leader's, and the
+/// gateway takes the median of these. A single node reports none.
 enum ClusterClock {
     /// This host's clock counts while it is no further from the agreed time, which is less exact.
     private static let toleranceMicroseconds: UInt64 = 10_000_000

@@ -51,7 +51,7 @@ struct PermissionsTests {
         ),
         (
             "who=employee@example.com&application=planox2&route=users/client_register",
-            "This user has a record already. An administrator of the cluster gives another."
+            "This user has an account type already. A cluster administrator gives another."
         ),
     ]) func `somebody may do what a request of theirs would get`(
         query: String, expected: String

@@ -123,7 +123,7 @@ class TestAuditor:
         assert everything <= seen and not everything <= own
         assert {"sold", "paid"} <= {row.get("unique_id") for row in server.replay("", session)}
         assert server.call("GET", "/v1/self", token=session)["may_export_complete"]
-        assert "reach all" in server.run("can", "all@example.com", "administration/replay").stdout
+        assert "scope all" in server.run("can", "all@example.com", "administration/replay").stdout
 
     def test_a_cluster_auditor_sees_who_acted_in_every_application(self, server, auditor):
         session = log_in(server, "all", "*")
@@ -138,7 +138,7 @@ class TestAuditor:
             (row,) = (row for row in rows if row["written_by"].startswith(author.split("_")[2]) and row["action"] == "tokens/create")
             user = api(server, "users/read", session, id=row["written_by"].split("/")[1])
             assert row["written_by_name"] == user["email"] == f"{name}@example.com"
-        assert "reach all" in server.run("can", "all@example.com", "users/read").stdout
+        assert "scope all" in server.run("can", "all@example.com", "users/read").stdout
         for route, body in (("users/index", {}), ("tokens/index", {}), ("users/update", {"id": user["id"], "phone": "1"})):
             assert server.ask("POST", f"/api/v1/{route}", body, session).status == 403
         assert server.ask("POST", "/api/v1/users/read", {"email": "payroll-boss@example.com"}, auditor).status == 400

@@ -143,7 +143,7 @@ class TestManyTokens:
 
     def test_at_the_limit_doctor_does_not_advise_creating_a_token(self, server):
         (advice,) = [text for text in doctor(server)["warnings"] if "only one administrator token" in text]
-        assert "no room" in advice and "token create" not in advice
+        assert "does not allow a second one" in advice and "token create" not in advice
 
     def test_a_revoked_token_makes_room_and_still_names_its_events_after_a_restart(self, server, tokens):
         server.append([event("old")], tokens[0]["token"])

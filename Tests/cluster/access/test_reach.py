@@ -164,7 +164,7 @@ class TestReach:
         server.call("POST", "/v1/monitors", monitor | {"name": "theirs", "application": "payroll"})
         assert server.ask("PUT", "/v1/targets/phone", secret, token).status == 403
         uses = {row["name"]: row["used_by"] for row in server.call("GET", "/v1/targets", token=token)["details"]}
-        assert uses["phone"] == ["monitor orders", "others beyond your reach"]
+        assert uses["phone"] == ["monitor orders", "others beyond your scope"]
         for name in ("orders", "theirs"):
             server.call("DELETE", f"/v1/monitors/{name}")
         server.call("DELETE", "/v1/targets/phone", token=token)

@@ -205,7 +205,10 @@ class TestCaching:
             *((method, path) for method in ("GET", "HEAD") for path in ("/v1/events", "/v1/events/kept")),
             ("GET", "/v1/events/kept?history=true", None, [("Accept-Encoding", "gzip")]),
             ("GET", "/v1/events?follow=true", None, [("Accept", "text/event-stream")]),
-            *(("GET", f"/v1/export?format={form}") for form in ("csv", "ndjson", "json", "tar&until=1")),
+            *(
+                ("GET", f"/v1/export?format={form}")
+                for form in ("csv", "ndjson", "json", "parquet", "tar&until=1")
+            ),
             ("POST", "/v1/subscriptions", subscription),
             ("GET", "/v1/subscriptions/feed/events"),
         ]:

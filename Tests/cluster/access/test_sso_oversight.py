@@ -50,7 +50,7 @@ def test_rights_that_the_provider_does_not_control_are_shown_and_can_be_taken(si
         return site.run("user", "list", "--search", ADA["email"]).stdout.split()[-1]
 
     add(site, ADA["email"], roles=["planox2/administrator"])
-    rights = "planox2/administrator, employee in every application (by record)"
+    rights = "planox2/administrator, employee in every application (by account type)"
     tested = site.call("POST", "/v1/sso/test", visit(site, provider))
     assert tested["kept_rights"]["first"] == [f"{ADA['email']} (not linked yet): {rights}"]
     assert roles() == ["administrator", "employee", "liaison"]

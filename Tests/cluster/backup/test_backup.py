@@ -154,7 +154,7 @@ class TestBackupAndRestore:
     def test_a_restored_node_has_the_same_events_and_its_own_cluster(self, scratch, directory):
         data = scratch / "restored"
         daybook("restore", directory, "--data", data)
-        daybook("verify", data)
+        assert "does not know" not in daybook("verify", data).stdout
         assert check_restored(data, read_log(directory)[0])["tokens_kept"] is False
         assert read_log(data)[1] == []
 
@@ -346,6 +346,10 @@ class TestBackupAndRestore:
             assert "No space left" in said, said
             assert "backup" not in os.listdir(target)
             data = disk / "restored"
+            room = shutil.disk_usage(disk).free
+            segment_bytes = sum(file.stat().st_size for file in directory.glob("*.segment"))
+            with open(disk / "filler", "ab") as file:
+                file.write(bytes(max(room - segment_bytes // 2, 0)))
             said = daybook("restore", directory, "--data", data, code=4).stderr
             assert "No space left" in said and "Nothing was changed" in said, said
             assert not data.exists()
@@ -357,8 +361,11 @@ class TestBackupAndRestore:
         shutil.copytree(directory, copy)
         fill(cluster, 40, "killed")
         before = json.loads((copy / "backup").read_text())
-        copying = Breakpoint(scratch, "write", "*.segment.fetched")
-        with copying.spawn(cluster, "backup", undated(copy)) as process, copying.holding(process, "it copies"):
+        copying = Breakpoint(scratch, "write", "*.segment.*")
+        with (
+            copying.spawn(cluster, "backup", undated(copy)) as process,
+            copying.holding(process, "it copies"),
+        ):
             process.end(signal.SIGKILL)
         assert any(copy.glob("*.fetched"))
         daybook("verify", copy)

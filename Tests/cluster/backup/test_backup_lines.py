@@ -87,7 +87,7 @@ def test_a_chunk_may_outlast_the_request_deadline_while_its_bytes_arrive(cluster
     fill(cluster, "few", 70_000)
     cluster.start("b", "--request-deadline-ms", "1000")
     cluster.until_ready("b")
-    cluster.limit(NODES, "b", mbit=0.3, one_way=True)
+    cluster.limit(NODES, "b", mbit=0.15, one_way=True)
     path, backup = start_backup(cluster, "slow", to="b")
     with backup:
         finish(path, backup)
@@ -110,6 +110,13 @@ class TestBackupOverBadLines:
         # Four are open while the three nodes are compared.
         assert most > 4, f"at most {most} connections"
 
+    def test_segments_travel_compressed(self, cluster):
+        carried = meter(cluster)
+        path, backup = start_backup(cluster, "frames")
+        with backup:
+            size = finish(path, backup)
+        assert sum(carried().values()) < 0.8 * size, "hexadecimal notes compress to half"
+
     def test_a_slow_follower_is_passed_over(self, cluster):
         slow = min(set(NODES) - {cluster.leader()})
         cluster.limit(slow, "a", mbit=0.25, one_way=True)
@@ -122,25 +129,26 @@ class TestBackupOverBadLines:
 
     def test_a_backup_goes_on_with_another_node_and_keeps_what_it_has(self, cluster):
         """A backup goes on with another node when its source is cut off, and keeps what it has."""
-        cluster.limit(NODES, "a", mbit=8, one_way=True)
+        cluster.limit(NODES, "a", mbit=4, one_way=True)
         carried = meter(cluster)
         path, backup = start_backup(cluster, "cut")
         with backup:
-            source = until(lambda: [n for n, count in carried().items() if count > 2 * MIB], 60, "a source")
+            source = until(lambda: [n for n, count in carried().items() if count > MIB], 60, "a source")
             cluster.cut(source, "a")
-            size = finish(path, backup)
+            finish(path, backup)
+        size = sum(file.stat().st_size for file in path.glob("*.segment"))
         others = sum(count for node, count in carried().items() if node not in source)
         assert others < size, f"the other nodes sent {others} bytes for {size}"
 
     def test_a_backup_outlasts_many_erasures(self, cluster):
         cluster.start("c")
         cluster.until_ready("c")
-        cluster.limit(NODES, "c", mbit=4, one_way=True)
+        cluster.limit(NODES, "c", mbit=2, one_way=True)
         path, backup = start_backup(cluster, "erased", to="c")
         with backup:
             for number in range(10):
                 # Each erasure rewrites the segment that is being copied.
-                until_carried(cluster, backup, cluster.carried(NODES, "c") + MIB // 4)
+                until_carried(cluster, backup, cluster.carried(NODES, "c") + MIB // 8)
                 cluster.run("erase", f"many-{number}", "--reason", "request", "--wait")
             cluster.heal()
             finish(path, backup)

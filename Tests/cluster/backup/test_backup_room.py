@@ -50,7 +50,7 @@ class TestFullDisk:
         for _ in range(2):
             said = night(box, full).expect(4, "No space left").output
         assert (dated(full), (full / "unfinished").exists()) == (before, False)
-        box.run("doctor", full, "--to", "none").expect(1, "no room")
+        box.run("doctor", full, "--to", "none").expect(1, "no free space")
         assert "No space left" in recorded(box, full)["failure"]
         keep = re.search(r"--keep (\d+)", said)[1]
         # Within the same second, the new backup would get the name of the removed one.

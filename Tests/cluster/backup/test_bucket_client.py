@@ -1,4 +1,4 @@
-"""Requests to real S3 servers, through a proxy that spoils them (docs/reference/buckets.md)."""
+"""Requests to real S3 servers, through a proxy that spoils them (docs/reference/backups.md)."""
 
 from pathlib import Path
 from urllib.parse import parse_qsl, unquote, urlsplit

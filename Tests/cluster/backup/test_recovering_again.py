@@ -7,10 +7,12 @@ import shutil
 import pytest
 from support.cluster import TIMEOUT
 from support.dated_backups import undated
+from support.files import flip
 from support.harness import until
 from support.load import Load
 from support.ports import allocate
 from support.receivers import Receiver
+from support.stored_files import plain_bytes
 from support.two_applications import PASSWORD, api
 from support.wire import event, sensitive
 
@@ -34,7 +36,9 @@ def replace(server, *flags, source=None):
     """Restores and starts. Returns the output, and the words of the command in it."""
     server.stop()
     source = source or server.directory / "backups"
-    said = server.offline("restore", source, "--data", server.data(), "--replace", "--keep-tokens", *flags).stdout
+    said = server.offline(
+        "restore", source, "--data", server.data(), "--replace", "--keep-tokens", *flags
+    ).stdout
     server.start_all()
     return said, shlex.split("".join(re.findall(r"^  daybook (recover .*)$", said, re.MULTILINE)))
 
@@ -44,7 +48,27 @@ def post(server, name, *notes, **more):
 
 
 def current(server):
-    return {row["unique_id"]: row.get("notes") for row in server.run("search", "--json", "--limit", "1000").rows}
+    return {
+        row["unique_id"]: row.get("notes") for row in server.run("search", "--json", "--limit", "1000").rows
+    }
+
+
+@pytest.mark.parametrize("erases", [False, True])
+def test_damage_in_the_shared_history_of_an_old_store_costs_no_later_event(server, erases):
+    """Only the search for an erased event reads the shared segments."""
+    for name in ("damaged", "erased"):
+        post(server, name)
+    back_up(server)
+    post(server, "later")
+    replace(server)
+    path = next(
+        path for path in server.data().glob("set-aside-*/node/0*.segment") if b"damaged" in plain_bytes(path)
+    )
+    flip(path, plain_bytes(path).index(b"damaged"))
+    if erases:
+        server.run("erase", "erased", "--reason", "request")
+    server.run("recover", server.data())
+    assert set(current(server)) == {"damaged", "later"} | (set() if erases else {"erased"})
 
 
 @pytest.mark.parametrize("newest_first", [False, True])
@@ -92,7 +116,9 @@ def test_a_backup_of_another_history_is_named_and_recovered(server):
     server.stop()
     shutil.rmtree(server.data())
     said, command = replace(server)
-    assert f"restored from: {third}" in said and f"{second} has, beyond the present store:\n  1 revision" in said
+    assert (
+        f"restored from: {third}" in said and f"{second} has, beyond the present store:\n  1 revision" in said
+    )
     server.run(*command)
     assert current(server).keys() == {"kept"}
 
@@ -108,7 +134,9 @@ def test_revisions_that_were_recovered_and_compacted_are_not_missing(server):
 
 
 def test_after_until_the_printed_command_leaves_the_events_out(server):
-    leaked = server.run("token", "create", "--application", "planox2", "--name", "leaked", "--json").json["token"]
+    leaked = server.run("token", "create", "--application", "planox2", "--name", "leaked", "--json").json[
+        "token"
+    ]
     post(server, "good")
     cut = post(server, "forged")["sequence"]
     back_up(server)
@@ -133,7 +161,9 @@ def test_erased_ids_are_closed_while_clients_post(server):
     with Load(server.port, server.token, "busy", clients=1) as load:
         load.until_more(5)
         server.run(*command)
-    assert all(receipt.get("erased") for receipt in server.append([event(name) for name in names], server.token))
+    assert all(
+        receipt.get("erased") for receipt in server.append([event(name) for name in names], server.token)
+    )
     assert not any(row.get("unique_id") in names for row in server.replay())
     server.restart()
     server.run("backup", undated(server.directory / "after"), "--verify")
@@ -156,7 +186,9 @@ def test_the_first_writers_and_the_open_runs_of_users_are_named_and_recorded(ser
     server.append([event("open", stop_time=None), event("ended", **STOP)], session)
     said = server.run(*replace(server)[1]).stdout
     assert re.search(r"first writers: ada@example.com \(\w+\) 2\n.*cannot end.*: open\n", said), user
-    (record,) = [row for row in server.replay("resource=administration") if row["action"] == "cluster/recover"]
+    (record,) = [
+        row for row in server.replay("resource=administration") if row["action"] == "cluster/recover"
+    ]
     (run,) = [row for row in server.replay() if row["unique_id"] == "open"]
     assert record["details"]["open_runs"] == [str(run["sequence"])]
     assert [writer.partition(":")[2] for writer in record["details"]["writers"]] == ["2"]
@@ -169,10 +201,19 @@ def test_a_dropped_receiver_gets_nothing_until_the_administrator_says_so(server,
         server.run("sink", "create", "vendor", "--kind", "json", "--batch")
         server.run("monitor", "create", "all", "--all-scripts", "--notify", "json:vendor")
         api(server, "alerts/update", rules='alert = script_name is "Payroll" -> json:vendor\n')
-        server.call("PUT", "/v1/mail", {"server": "smtp://127.0.0.1:9", "insecure_plain": True, "from": "a@example.com"})
+        server.call(
+            "PUT",
+            "/v1/mail",
+            {"server": "smtp://127.0.0.1:9", "insecure_plain": True, "from": "a@example.com"},
+        )
         back_up(server)
         server.run("alert", "set", "/dev/null")
-        for words in (("sink", "delete", "vendor"), ("monitor", "delete", "all"), ("target", "delete", "vendor"), ("mail", "delete")):
+        for words in (
+            ("sink", "delete", "vendor"),
+            ("monitor", "delete", "all"),
+            ("target", "delete", "vendor"),
+            ("mail", "delete"),
+        ):
             server.run(*words)
         post(server, "secret", {"outcome": "failed"}, script_name="Payroll", **STOP)
         if is_in_place:
@@ -182,7 +223,13 @@ def test_a_dropped_receiver_gets_nothing_until_the_administrator_says_so(server,
             (server.data() / "node").rename(old := server.directory / "old")
             said, _ = replace(server)
             said += server.run(*(command := ["recover", old, "--data", server.data()]), "--dry-run").stdout
-        for line in ("sinks/delete: vendor", "monitors/delete: all", "targets/delete: vendor", "alerts/update", "mail/delete"):
+        for line in (
+            "sinks/delete: vendor",
+            "monitors/delete: all",
+            "targets/delete: vendor",
+            "alerts/update",
+            "mail/delete",
+        ):
             assert f"\n  {line}" in said
         server.run(*command)
         for store in server.data().glob("set-aside-*"):
@@ -190,7 +237,11 @@ def test_a_dropped_receiver_gets_nothing_until_the_administrator_says_so(server,
         # A second restore of the same backup knows only the store that the first one made.
         server.run(*replace(server)[1])
         status = server.status()
-        assert (status["sinks"][0]["state"], status["alerting"]["notify"], status["mail"]["alerts"]) == ("paused", [], 0)
+        assert (status["sinks"][0]["state"], status["alerting"]["notify"], status["mail"]["alerts"]) == (
+            "paused",
+            [],
+            0,
+        )
         assert server.call("GET", "/v1/monitors")["monitors"][0]["muted_until"].startswith("9999")
         assert "secret" not in str(receiver.taken)
         server.run("sink", "resume", "vendor")
@@ -259,7 +310,11 @@ def test_a_sink_whose_target_has_moved_starts_paused(server):
     back_up(server)
     server.run("target", "update", "moved", input="http://127.0.0.1:9/new")
     said = " ".join(replace(server)[0].split())
-    assert "the sink moved is paused" in said and "the monitor all is muted" in said and "the sink kept is paused" not in said
+    assert (
+        "the sink moved is paused" in said
+        and "the monitor all is muted" in said
+        and "the sink kept is paused" not in said
+    )
     server.run("sink", "resume", "moved")
     server.run("recover", server.data())
     assert all(sink["state"] != "paused" for sink in server.status()["sinks"])

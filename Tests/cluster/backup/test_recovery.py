@@ -1,4 +1,4 @@
-"""The recovery in docs/reference/backups.md: three hosts, and MinIO with Object Lock."""
+"""The recovery in docs/guides/restore.md: three hosts, and MinIO with Object Lock."""
 
 import json
 from types import SimpleNamespace
@@ -35,7 +35,8 @@ def story():
 
 def step(words):
     """A block of the page, for a cluster from `daybook setup`."""
-    block = guide(words, "docs/reference/backups.md").replace("/var/lib/daybook/admin-token", "setup/admin-token")
+    pages = ("docs/reference/backups.md", "restore#from-earlier-versions-of-a-bucket")
+    block = guide(words, pages).replace("/var/lib/daybook/admin-token", "setup/admin-token")
     return block.replace("http://127.0.0.1:7400", "--cacert setup/ca.pem https://db1.example.com:7400")
 
 

@@ -349,7 +349,7 @@ def test_a_founder_from_another_backup_is_kept_out_and_keeps_its_log(scratch, ol
 
 class TestSetupWithRestore:
     def test_setup_writes_an_archive_for_the_service_and_prints_the_checklist(self, hosts):
-        for text in ("tar -xf restored.tar -C /var/lib/daybook", "Not restored:", "the authority is new"):
+        for text in ("tar -xf restored.tar -C /var/lib/daybook", "Not restored:", "the certificate authority is new"):
             assert text in hosts.said, hosts.said
         with tarfile.open(hosts.setup / "restored.tar") as archive:
             found = {(item.uname, item.gname, item.mode) for item in archive}

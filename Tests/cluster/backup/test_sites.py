@@ -1,4 +1,4 @@
-"""docs/guides/sites.md for a cluster of `daybook setup`: a remote copy, and the loss of a minority and a majority."""
+"""The sites of docs/guides/cluster.md, after `daybook setup`: a remote copy, and the loss of a minority and a majority."""
 
 import contextlib
 import json
@@ -25,7 +25,7 @@ def site(scratch):
 
 def step(site, words):
     """A block of the guide, as if it ran on a host of the new cluster."""
-    block = guide(words, "sites")
+    block = guide(words, "restore#when-the-old-hosts-return")
     settings = "export DAYBOOK_TO=https://new1.example.com:7400 DAYBOOK_CA=new-setup/ca.pem\n"
     return settings + "export DAYBOOK_TOKEN_FILE=new-setup/admin-token\n" + block
 

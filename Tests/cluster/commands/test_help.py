@@ -114,7 +114,7 @@ class TestCommands:
         assert "TERM" not in brief and "in term" not in brief
         verbose = run_on_terminal(box, "status", "--verbose").expect(0, "COMMIT").output
         assert verbose.startswith("Accepting events, ")
-        piped = box.run("status").expect(0, "\ntakes events: node 1 leads in term ").stdout
+        piped = box.run("status").expect(0, "\naccepts events: node 1 leads in term ").stdout
         assert piped.startswith("cluster ")
         assert re.search(r"NODE +ADDRESS +ROLE +TERM +COMMIT +APPLIED +LAG +FREE +DAYS LEFT", piped)
 

@@ -36,17 +36,21 @@ def test_a_tar_waits_for_events_that_are_not_signed_yet(box):
 
 
 @pytest.mark.cluster(flags=("--checkpoint-every-s", "3600"))
-def test_a_tar_that_cannot_wait_says_that_it_lacks_events(start_cluster):
+def test_a_tar_says_that_it_lacks_events_unless_it_waits_which_has_them_signed(start_cluster):
     server = start_cluster(serve=True)
     path = "/v1/export?format=tar"
     signed = server.ask("GET", path, headers=[("Prefer", "wait=30")])
     assert signed.status == 200 and signed.header("daybook-unsigned") is None
     server.append([event("late", application="planox2")])
-    for headers in ([], [("Prefer", "wait=1")]):
-        response = server.ask("GET", path, headers=headers)
-        assert response.header("daybook-unsigned") == "true" and tar_events(response.body) == 0
+    response = server.ask("GET", path)
+    assert response.header("daybook-unsigned") == "true" and tar_events(response.body) == 0
     unaffected = server.ask("GET", f"{path}&q=script:other")
     assert unaffected.status == 200 and unaffected.header("daybook-unsigned") is None
+    # Checkpoints are a second apart, so this wait may or may not run out.
+    response = server.ask("GET", path, headers=[("Prefer", "wait=1")])
+    assert (response.header("daybook-unsigned"), tar_events(response.body)) in (("true", 0), (None, 1))
+    response = server.ask("GET", path, headers=[("Prefer", "wait=30")])
+    assert response.header("daybook-unsigned") is None and tar_events(response.body) == 1
 
 
 @pytest.fixture(scope="class")

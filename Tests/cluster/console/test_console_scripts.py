@@ -483,8 +483,12 @@ def test_an_open_page_refreshes_keeps_its_selected_row_and_pages(site):
             [Run(Script(f"Task {number}"), now, 0, f"task-{number}").event() for number in range(100)]
         )
         total = len({run.script for run in site.runs}) + 100
+        requests = []
+        page.on("request", lambda request: requests.append(request.url))
         page.clock.fast_forward(31_000)
         expect(page.locator("#checked")).to_contain_text(f"{total} scripts")
+        expect(page.locator("#scripts tbody tr")).to_have_count(100)
+        assert len([url for url in requests if "/v1/scripts?" in url and REPORT.search(url)]) == 1
         expect(page.locator("#problems tr").first).to_be_focused()
         page.get_by_role("link", name="Next", exact=True).click()
         expect(page.locator(".pager")).to_contain_text(f"101 to {total} of {total}")

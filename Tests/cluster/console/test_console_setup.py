@@ -108,7 +108,7 @@ class TestFirstVisit:
     def test_only_a_demo_takes_a_token_from_a_link_and_no_history_keeps_it(self, visit):
         link = f"#/login?token={visit.server.admin_token}"
         with visit.page("", link) as page:
-            expect(page.get_by_role("dialog")).to_contain_text("Only a demo server takes a token from a link")
+            expect(page.get_by_role("dialog")).to_contain_text("Only a demo server accepts a token from a link")
             expect(page).to_have_url(visit.address(""))
             assert page.evaluate("sessionStorage.token ?? ''") == "", "the stored token"
             page.route("**/settings.json", lambda route: route.fulfill(json={"demo": "true"}))

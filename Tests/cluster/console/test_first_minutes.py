@@ -1,4 +1,4 @@
-"""Follows the README against the demo, with the Cluster tab open: post, lose the leader, replay, compact."""
+"""Follows the README at a terminal, with the Cluster tab open: post, lose the leader, replay, compact."""
 
 import contextlib
 import itertools
@@ -48,7 +48,7 @@ class TestDemo:
     @pytest.fixture(scope="class")
     @staticmethod
     def terminal(scratch):
-        return Terminal(scratch / "desk", allocate(1))
+        return Terminal(scratch / "desk", allocate(1), is_interactive=True)
 
     @pytest.fixture(scope="class")
     @staticmethod
@@ -88,7 +88,7 @@ class TestDemo:
     def test_the_tab_has_the_figures_of_the_commands(self, run, page, browsing):
         expect(page.get_by_role("heading", level=1)).to_have_text(HEALTHY)
         expect(page.locator(".lanes li")).to_have_count(3)
-        run("daybook doctor", "All is well")
+        run("daybook doctor", "Found no problem.")
         browsing.take(page, "demo-cluster", full_page=True)
         (reader,) = json.loads(run("daybook subscription list --json"))["subscriptions"]
         assert reader["behind"] > 1000
@@ -129,7 +129,7 @@ class TestDemo:
         run(post, '"revision":2')
 
     def test_the_leader_is_killed_and_no_acknowledged_event_is_lost(self, run, demo, page):
-        leader = re.search(r"node (\d) leads", run(guide("names the node that leads", "README.md")))[1]
+        leader = re.search(r"(?m)^ *(\d) .* Leader ", run(guide("names the node that leads", "README.md")))[1]
         card = page.locator("#hosts .card").filter(has=page.get_by_role("heading", name=f"Node {leader}"))
         expect(card).to_contain_text("Leader")
         with posting(demo) as acknowledged:
@@ -158,6 +158,6 @@ class TestDemo:
         assert {row[4] for row in before} == {"0"} and drawn_segments(page)[0][4] == "1"
         assert drawn_segments(page)[0][2] != before[0][2], "the first segment's size"
         browsing.take(page, "demo-compacted", full_page=True)
-        assert "warning" not in output
+        assert "[y/n] y" in output and "warning" not in output
         expect(page.get_by_role("heading", level=1)).to_have_text(HEALTHY)
-        run("daybook doctor", "All is well")
+        run("daybook doctor", "Found no problem.")

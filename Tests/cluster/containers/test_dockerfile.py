@@ -91,13 +91,13 @@ class TestDockerfile:
         compose.start()
         compose.run("docker compose down --volumes")
 
-    def test_the_first_command_of_the_readme_compiles_the_program(self, engine, scratch):
-        build = guide("docker build", "README.md").splitlines()[0]
+    def test_the_first_command_for_docker_compiles_the_program(self, engine, scratch):
+        build = guide("docker build", "docs/start.md").splitlines()[0]
         engine.run(build, inside=copy_source(scratch / "archive"), seconds=BUILD_SECONDS)
 
     def test_the_second_opens_the_demo(self, engine, terminal):
         keyboard, device = terminal
-        demo = engine.start("bash", "-c", guide("docker build", "README.md").splitlines()[1], stdin=device)
+        demo = engine.start("bash", "-c", guide("docker build", "docs/start.md").splitlines()[1], stdin=device)
 
         def link():
             assert demo.poll() is None, engine.log("bash").read_text()
@@ -107,7 +107,7 @@ class TestDockerfile:
 
         page, token = eventually(link, "the demo prints its link").groups()
         assert "<html" in engine.run(f"curl -fsS {page}").stdout
-        alias = re.search(r"`(alias daybook=.*?)`", Path(ROOT, "README.md").read_text())[1]
+        alias = re.search(r"`(alias daybook=.*?)`", Path(ROOT, "docs/start.md").read_text())[1]
         shell = f"shopt -s expand_aliases\nexport DAYBOOK_TOKEN={token}\n{alias}\n"
         for words, expected in (
             ("audit_events_fmp/create", "action-successful"),

@@ -5,7 +5,7 @@ from support.guides import guide, replaced
 
 
 def block(words):
-    return guide(words, "installing")
+    return guide(words, ("installing", "restore#a-single-container"))
 
 
 def start_with_https(engine):

@@ -131,9 +131,10 @@ def memory_bound():
     text = read_text(Path(ROOT, "docs/reference/limits.md"))
     names = re.search(r"(?ms)^The memory of a gateway is .*? at most\s+(.*?)\s+and\s+(\d+)\s+MiB", text)
     total = int(names[2]) * MIB
+    values = read_text(Path(ROOT, "docs/reference/all-limits.md"))
     for times, name in re.findall(r"(twice )?`(\w+)`", names[1]):
-        value = re.search(rf"^\| `{name}` \| ([\d,]+) \|", text, re.MULTILINE)[1]
-        total += int(value.replace(",", "")) * (2 if times else 1)
+        value = re.search(rf"\| (\d+) MiB \| \[`{name}`\]", values)[1]
+        total += int(value) * MIB * (2 if times else 1)
     return total
 
 

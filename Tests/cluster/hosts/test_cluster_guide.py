@@ -123,12 +123,12 @@ class TestInvitedHosts:
     def test_a_remote_copy_has_no_vote_and_outlives_the_main_site(self, site):
         copy = site.new_host(COPY)
         site.invite(DB2, f"daybook host invite {COPY}", COPY)
-        site.run(guide("member add 4", "sites"), DB2)
+        site.run(guide("member add 4", "cluster"), DB2)
         site.until_well()
         assert site.voters() == list(HOSTS)
         events = [row["unique_id"] for row in site.rows("replay")]
         site.lose(*HOSTS)
-        copy.host.run(guide("daybook restore", "members"))
+        copy.host.run(guide("daybook restore", "restore#a-majority-is-lost"))
         copy.until_ready()
         assert [row["unique_id"] for row in site.rows("replay")] == events
         for name in (DB2, DB3):

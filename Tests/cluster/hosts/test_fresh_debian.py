@@ -47,7 +47,7 @@ class TestThreeHosts:
                     systemctl enable --now daybook-node daybook-gateway' < setup/$host.tar
             done""")
         site.until_done(guide("status --to https://db1"))
-        site.run(guide("--name spare"))
+        site.run(guide("--name spare", "docs/reference/manual-clusters.md#set-up-three-hosts"))
         site.until_well()
         site.run(f"daybook token create --application planox2 --out token {ADMINISTRATOR}")
 
@@ -203,7 +203,7 @@ class TestUnits:
         ]
         for unit in (*units, guide("[Timer]", "jobs")):
             system.path(unit.split()[1]).write_text(unit)
-        system.run(f"""{guide("token create", "jobs").splitlines()[0]}
+        system.run(f"""{guide("--out jobs.token", "jobs").splitlines()[0]}
             mv jobs.token /etc
             ln -s /bin/true /usr/local/bin/backup
             systemctl stop daybook-serve

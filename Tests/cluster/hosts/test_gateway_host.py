@@ -1,13 +1,16 @@
 """The manual's storage nodes behind a gateway host, on hosts with real systemd. The tests are one story, in order."""
 
+from pathlib import Path
+
 import pytest
 from support.booted import CLIENT, DEADLINE_SECONDS, Network
 from support.guides import guide
-from support.harness import until
+from support.harness import ROOT, until
 from support.ntfy import ntfy_server
 from support.three_hosts import ADDRESSES, DB1, DB3, HOSTS
 
-PAGE = "docs/reference/gateway-hosts.md"
+PAGE = "docs/reference/manual-clusters.md#storage-nodes-behind-a-gateway"
+SCRIPTS = Path(ROOT, "docs/examples/gateway-hosts")
 GATEWAY = "audit.example.com"
 DESK = "desk.example.com"
 
@@ -20,7 +23,7 @@ def hosts(tmp_path_factory, base_system, packages):
         for host in hosts.values():
             host.run("systemctl enable --now ssh")
             host.install(packages.deb)
-        hosts[DESK].run("".join(guide(words, PAGE) for words in ("init cluster", "init node", "daybook-gateway'")))
+        hosts[DESK].run((SCRIPTS / "set-up.sh").read_text())
         yield hosts
 
 
@@ -72,7 +75,7 @@ def test_renewed_certificates_and_all_hosts_survive_a_reboot(hosts):
     files = [hosts[name].path("/etc/daybook/node.pem") for name in HOSTS]
     files += [hosts[GATEWAY].path(f"/etc/daybook/{name}.pem") for name in ("gateway", "web")]
     before = [file.read_text() for file in files]
-    hosts[DESK].run("cd cluster; export DAYBOOK_WITHIN=3650\n" + guide("tls renew", PAGE))
+    hosts[DESK].run("cd cluster; export DAYBOOK_WITHIN=3650\n" + (SCRIPTS / "renew.sh").read_text())
     assert not {file.read_text() for file in files} & set(before)
     for name in (*HOSTS, GATEWAY):
         hosts[name].reboot()

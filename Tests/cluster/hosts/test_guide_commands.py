@@ -23,8 +23,8 @@ INVOCATION = re.compile(
     (?![0-9:(]|daybook/)((?:"[^"\n]*"|'[^'\n]*'|[^\n|;&)'"\#])*)""",
     re.VERBOSE,
 )
-# Inline code that begins like a command line: certificates' names, and what `daybook version` prints.
-NOT_COMMANDS = re.compile(r"daybook (\d|node (\d|N|ID)|gateway (front|NAME)|[A-Z])")
+# Inline code that begins like a command line: certificates' names, a signed text, and what `daybook version` prints.
+NOT_COMMANDS = re.compile(r"daybook (\d|node (\d|N|ID)|gateway (front|NAME)|invitation NODE|[A-Z])")
 
 
 def in_block(block: str) -> Iterator[Words]:

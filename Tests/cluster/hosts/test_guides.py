@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 from support import receivers
-from support.guides import BY_HAND, guide, replaced
-from support.harness import BINARY, until
+from support.guides import BY_HAND, Pages, guide, replaced
+from support.harness import BINARY, ROOT, until
 from support.local_cluster import RUN, LocalCluster
 from support.ports import allocate
 from support.terminal import Terminal
@@ -58,27 +58,32 @@ class TestLocalCluster:
         terminal.run_until_done(post)
 
 
-def test_first_steps_record_a_job_and_report_its_failure(terminal):
+def test_first_steps_record_a_job_and_report_its_failure(scratch):
+    terminal = Terminal(scratch / "first-steps", allocate(2), is_interactive=True)
     serve = replaced(guide("daybook serve", START), {"--data": "--sink-allow 127.0.0.1 --data"})
     ntfy = receivers.Receiver(allocate(1), lambda _, body: [body.decode()])
     with ntfy, terminal.serving(serve, terminal.port):
         terminal.run(guide("--out jobs.token", START), "Disk report")
         terminal.variables["DAYBOOK_TOKEN_FILE"] = "daybook-data/admin-token"
+        terminal.run("daybook search --json", "Mounted on")
         terminal.run(
             replaced(guide("target create", START), {"https://ntfy.sh": f"http://127.0.0.1:{ntfy.port}"})
         )
         assert terminal.exit_code(guide("/missing", START)) == 1
         until(lambda: "Monitor: everything" in "".join(ntfy.taken), 60, "the failure is reported")
+    # The reader types these commands in the repository, and could commit the tokens.
+    terminal.run(f"git init -q . && cp '{ROOT}/.gitignore' .")
+    assert terminal.run("git ls-files --others --exclude-standard --exclude='.*'") == ""
 
 
-def on_loopback(words: str, page: str, port: int) -> str:
+def on_loopback(words: str, page: Pages, port: int) -> str:
     """A block with loopback addresses in place of its hosts, and nodes at the port after the gateway's."""
     block = guide(words, page).replace("10.0.0.9", "127.0.0.1").replace(":7401", f":{port + 1}")
     return re.sub(r"\b10\.(\d)\.0\.", r"127.0.\1.", block).replace("/var/lib/daybook/", "node-")
 
 
 def test_servers_and_members_by_hand(terminal, servers):
-    def block(words: str, page: str = BY_HAND) -> str:
+    def block(words: str, page: Pages = BY_HAND) -> str:
         return on_loopback(words, page, terminal.port)
 
     def until_reachable(nodes: list[int]) -> None:
@@ -225,7 +230,7 @@ def test_the_commands_for_backup(terminal, server):
     check = local("verify /backup/daybook", "proofs").partition("\n")[0].removeprefix("$ ")
     terminal.run_until_done(local("daybook verify /backup", page) + check)
     port = allocate(1)
-    restore = replaced(local("daybook serve", page), {":7500": f":{port}"})
+    restore = replaced(local("daybook serve", "restore#without-the-package"), {":7500": f":{port}"})
     with terminal.serving(restore, port):
         terminal.run(
             f"daybook replay --to http://127.0.0.1:{port} --token-file restored/admin-token", EVENTS[0]
@@ -281,6 +286,6 @@ def test_the_commands_for_sinks(terminal, server):
 def test_the_commands_for_revocation(terminal, server):
     use_application_token(terminal, server)
     token_id = terminal.variables["DAYBOOK_TOKEN"].split("_")[2]
-    block = replaced(guide("0123456789abcdef", "operating"), {"0123456789abcdef": token_id})
+    block = replaced(guide("0123456789abcdef", "first-setup"), {"0123456789abcdef": token_id})
     terminal.run("export DAYBOOK_TOKEN_FILE=admin-token\n" + block, token_id)
     assert terminal.exit_code("daybook append events.ndjson") == 1, "the exit code with the revoked token"

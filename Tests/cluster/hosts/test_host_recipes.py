@@ -93,11 +93,11 @@ def test_the_recipes_send_a_heartbeat_through_a_proxy(site):
         Tinyproxy(site.directory, [service.port], ("USER", "PASSWORD")) as proxy,
     ):
         host.run(f"printf 'DAYBOOK_SINK_%s\\n' ALLOW=127.0.0.1 CA=/etc/daybook/company-ca.pem >> {SETTINGS}")
-        host.run(guide("daybook config", "operating"))
+        host.run(guide("daybook config", "installing"))
         host.until_done(f"echo {service.url()} | daybook target create pulse --kind json")
         host.run(guide("HEARTBEAT", "monitors"))
         until(lambda: service.requests, DEADLINE_SECONDS, "a heartbeat arrives", 0.2)
-        host.run(replaced(guide("OUTBOUND_PROXY", "outbound"), {"http://proxy.example.com:3128": proxy.url}))
+        host.run(replaced(guide("OUTBOUND_PROXY", "sinks"), {"http://proxy.example.com:3128": proxy.url}))
         until(lambda: service.requests[-1].peer == proxy.SOURCE, DEADLINE_SECONDS, "it takes the proxy", 0.2)
         # Each host knows of the others' problems.
         assert f"DAYBOOK_SINK_ALLOW in {SETTINGS}" in until_found(host, "target-unreadable")["meaning"]
@@ -151,7 +151,7 @@ def test_the_advice_leads_from_a_lost_majority_to_three_hosts(site):
     survivor.run(f"grep '^## {heading}$' {page}")
     assert "daybook doctor" in said(survivor, f"daybook host invite --replace {DB1}")
     assert DB1 not in said(survivor, f"DAYBOOK_TOKEN={site.token} daybook status")
-    survivor.run(guide("daybook restore", "members"))
+    survivor.run(guide("daybook restore", "restore#a-majority-is-lost"))
     site.post()
     site.hosts[:2] = [site.new_host(name) for name in (DB1, DB2)]
     assert "survives the loss" in site.join(survivor.run(f"daybook host invite {DB1} {DB2}"), *site.hosts[:2])

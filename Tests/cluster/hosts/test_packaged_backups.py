@@ -14,7 +14,7 @@ import pytest
 from support.booted import APT, CLIENT, DEADLINE_SECONDS, Network
 from support.bucket_guide import LOAD, create_locked_bucket, write_settings
 from support.buckets import s3_server
-from support.guides import guide, replaced
+from support.guides import PACKAGED_BACKUPS, guide, replaced
 from support.harness import until
 from support.ntfy import ntfy_server
 from support.single_host import DEFAULT_DIRECTORY, SingleHost
@@ -118,7 +118,7 @@ def restore_without_tokens_and_growth(site):
     assert "Spooled" in site.daybook("replay")
 
     site.follow("tar -cPf")
-    host.run(f"BACKUP={DEFAULT_DIRECTORY}\n" + guide("tar -xPf", "backup").replace("--keep-tokens", ""))
+    host.run(f"BACKUP={DEFAULT_DIRECTORY}\n" + guide("tar -xPf", PACKAGED_BACKUPS).replace("--keep-tokens", ""))
     host.run("systemctl start daybook-backup")
     assert host.run(token) != old
 
@@ -302,12 +302,12 @@ def rehearsal_and_break_in(site):
     with lost_host_with_a_bucket(site, starts_first=False):
         settings = "cat /etc/daybook/*.conf"
         before = site.host.run(settings)
-        rehearse = replaced(guide("--rehearsal", "backup"), {"tar --extract -Pf daybook-keys.tar &&": ""})
+        rehearse = replaced(guide("--rehearsal", PACKAGED_BACKUPS), {"tar --extract -Pf daybook-keys.tar &&": ""})
         site.host.run(f"{LOAD}BACKUP=$BACKUP_DIRECTORY\n{rehearse}")
         site.until_ready()
         site.daybook("doctor")
-        flags = {"--keep-tokens": replaced(guide("--until", "backup"), {"2026-03-01 14:00": "now"}).strip()}
-        said = site.host.run(replaced(guide('restore "$BACKUP_DIRECTORY"', "backup"), flags))
+        flags = {"--keep-tokens": replaced(guide("--until", PACKAGED_BACKUPS), {"2026-03-01 14:00": "now"}).strip()}
+        said = site.host.run(replaced(guide('restore "$BACKUP_DIRECTORY"', PACKAGED_BACKUPS), flags))
         site.until_ready()
         assert "saved-settings" in said and site.host.run(settings) == before
         site.host.run("grep -q ^AWS_ /var/lib/daybook/saved-settings/backup.conf")

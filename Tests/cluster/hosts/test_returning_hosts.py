@@ -86,7 +86,7 @@ def test_old_hosts_that_boot_after_a_restore_are_reported_by_both_sides(site, ph
     survivor.until_done(f"grep -rq {events[0]} {DATA}/node")
     for host in old:
         host.cut_power()
-    survivor.run(guide("daybook restore", "members"))
+    survivor.run(guide("daybook restore", "restore#a-majority-is-lost"))
     for host in (*site.hosts, site.desk):
         site.write_names(host, SHARED_LINES.splitlines(keepends=True)[2])
     events.append(site.post())

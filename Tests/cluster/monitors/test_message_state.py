@@ -154,6 +154,6 @@ class TestNobodyHears:
 
     @pytest.mark.parametrize("words", [("update", "all", "--query", "script:one"), ("delete", "all")])
     def test_removing_the_last_recipient_warns(self, server, words):
-        warning = "nobody hears of Daybook's own problems"
+        warning = "nobody gets Daybook's health alerts"
         assert warning not in server.run("monitor", "update", "all", "--clear", "query").stderr
         assert warning in server.run("monitor", *words).stderr

@@ -59,9 +59,10 @@ class TestSeveralGateways:
             assert members.items() <= cluster.call("POST", "/v1/monitors/m/update", {"misses": 1}).items()
 
     def test_no_simultaneous_update_of_the_mail_server_is_lost(self, cluster):
-        cluster.call(
-            "PUT", "/v1/mail", {"server": f"smtp://127.0.0.1:{cluster.port}", "from": "a@example.com"}
-        )
+        # A gateway that has not yet heard of the server would refuse a change without it.
+        for gateway in "ab":
+            settings = {"server": f"smtp://127.0.0.1:{cluster.port}", "from": f"{gateway}@example.com"}
+            cluster.call("PUT", "/v1/mail", settings, to=gateway)
         for number in range(10):
             members = {"insecure_plain": number % 2 == 0, "from": f"a{number}@example.com"}
             send_together(cluster, "PUT", "/v1/mail", members)

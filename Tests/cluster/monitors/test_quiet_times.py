@@ -241,8 +241,8 @@ class TestOneServer:
         first, planned, _ = watch.quiet_times()
         assert (planned["active"], planned["ends_at"]) == (False, "2099-01-01T01:00:00.000000Z")
         for listing in (watch.run("show"), server.run("monitor", "list")):
-            assert "everything, for 2 h at 0 2 * * 0 (Europe/Vienna), quiet " in listing.output
-            assert "host l1, quiet now until 20" in listing.output
+            assert "everything, for 2 h at 0 2 * * 0 (Europe/Vienna), muted " in listing.output
+            assert "host l1, muted now until 20" in listing.output
         assert "muted until" not in watch.run("unmute").output
         server.restart()
         assert [row["id"] for row in watch.quiet_times()] == [first["id"], planned["id"]]

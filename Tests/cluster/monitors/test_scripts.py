@@ -273,7 +273,7 @@ class TestOverview:
 
     def test_bad_parameters_are_named_and_an_unknown_script_is_not_found(self, server):
         for query in (
-            *("?days=0", "?days=401", "?limit=1001", "?offset=-1", "?problem=late", "?format=csv"),
+            *("?days=0", "?days=401", "?limit=10001", "?offset=-1", "?problem=late", "?format=csv"),
             *("?time_zone=Europe/Viena", "?search=" + "x" * 1025, "/detail?script_name="),
         ):
             response = server.ask("GET", "/v1/scripts" + query)
@@ -335,12 +335,6 @@ class TestOverview:
         reads = [row["details"] for row in records if row["action"] == "audit_events_fmp/index"]
         assert reads == [{"search": "recorded?"}]
 
-    def test_the_command_joins_all_pages(self, server, now):
-        before = get(server, limit=1)["total"]
-        server.append([Run(f"many {number}", now).event() for number in range(1_000)])
-        joined = json.loads(command(server, "scripts", "--json"))
-        assert (len(set(map(key_of, joined["scripts"]))), joined["complete"]) == (before + 1_000, True)
-
     def test_of_several_schedules_a_row_has_the_one_due_first_unless_that_is_retired(self, server, now):
         for host, age in (("old", 3.5), ("first", 0.6), ("second", 0.2)):
             server.append([Run("Spread", now - (age + n) * HOUR, host=host).event() for n in range(240)])
@@ -350,6 +344,12 @@ class TestOverview:
         assert message.startswith("3 expected runs on old are missing. The earliest should have started 2 hours")
         command(server, "scripts", "retire", "Spread", "--host", "old")
         assert " on first, and 2 more" in command(server, "scripts")
+
+    def test_the_command_joins_all_pages(self, server, now):
+        before = get(server, limit=1)["total"]
+        server.append([Run(f"many {number}", now).event() for number in range(5_000)])
+        joined = json.loads(command(server, "scripts", "--json"))
+        assert (len(set(map(key_of, joined["scripts"]))), joined["complete"]) == (before + 5_000, True)
 
 
 @pytest.mark.cluster(flags=NO_COLUMNS)

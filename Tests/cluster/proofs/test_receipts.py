@@ -140,6 +140,12 @@ def test_a_download_that_keeps_breaking_at_the_same_place_is_given_up(scratch):
     assert not path.exists()
 
 
+@pytest.mark.cluster(flags=("--checkpoint-every-s", "3600"))
+def test_a_post_that_waits_does_not_wait_for_the_regular_checkpoint(cluster):
+    for name in ("first", "second"):
+        assert "proof" in posted(cluster, name, "wait=30")
+
+
 def test_where_nothing_is_signed_the_receipt_comes_without_a_proof_in_time_or_at_a_stop(cluster):
     assert "proof" in posted(cluster, "signed", "wait=60")
     cluster.stop_all()

@@ -37,6 +37,10 @@ def block(words):
     return guide(words, "clickhouse")
 
 
+def example(name):
+    return Path(ROOT, "docs/examples", name).read_text(encoding="utf-8")
+
+
 class Recipe:
     """The guide's files in a terminal, between a Daybook and a ClickHouse."""
 
@@ -50,8 +54,8 @@ class Recipe:
         terminal.write("admin-token", cluster.admin_token).chmod(0o600)
         # Uncompressed, so that a search of the files finds what they hold.
         plain = {"SETTINGS fsync": "SETTINGS default_compression_codec = 'NONE', fsync"}
-        terminal.write("daybook.sql", replaced(block("CREATE DATABASE"), plain))
-        terminal.write("load-clickhouse", replaced(block("#!/bin/bash"), {":7400": f":{cluster.port}"}))
+        terminal.write("daybook.sql", replaced(example("daybook.sql"), plain))
+        terminal.write("load-clickhouse", replaced(example("load-clickhouse"), {":7400": f":{cluster.port}"}))
         terminal.run(block("token create"))
 
     def set_up(self):

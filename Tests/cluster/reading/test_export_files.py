@@ -17,7 +17,7 @@ def runs(server):
 
 
 class TestExportFiles:
-    @pytest.mark.parametrize("name", ["runs.parquet", "runs.csv.gz", "runs.tsv", "runs.xlsx"])
+    @pytest.mark.parametrize("name", ["runs.arrow", "runs.csv.gz", "runs.tsv", "runs.xlsx"])
     def test_an_ending_that_is_no_format_needs_the_flag(self, runs, tmp_path, name):
         assert "--format" in runs.run("export", "-o", tmp_path / name, code=2).stderr
         assert not list(tmp_path.iterdir())

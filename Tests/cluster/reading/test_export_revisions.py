@@ -3,12 +3,10 @@
 import csv
 import io
 import json
-import socket
-import threading
-from contextlib import contextmanager, suppress
 from urllib.parse import urlencode
 
 import pytest
+from support.cutting_proxy import cutting_proxy
 from support.wire import Connection, bearer, event, request_bytes
 
 STOP = "2026-11-24T04:00:00Z"
@@ -36,36 +34,6 @@ def names(rows):
     """Such as `a2` for revision 2 of `a`, and `(a2)` if it is compacted."""
     labels = [f"{row['unique_id']}{row['revision']}" if "unique_id" in row else "erased" for row in rows]
     return [f"({label})" if "compacted" in row else label for label, row in zip(labels, rows, strict=True)]
-
-
-@contextmanager
-def cutting_proxy(port, limit):
-    """Passes one request of each connection on, and `limit` bytes back. Gives its port and the requests."""
-    requests = []
-
-    def serve():
-        with suppress(OSError):
-            while True:
-                with (
-                    listener.accept()[0] as client,
-                    socket.create_connection(("127.0.0.1", port)) as upstream,
-                ):
-                    request = b""
-                    while b"\r\n\r\n" not in request and (part := client.recv(65_536)):
-                        request += part
-                    requests.append(request)
-                    upstream.sendall(request.replace(b"\r\n\r\n", b"\r\nConnection: close\r\n\r\n"))
-                    with upstream.makefile("rb") as response:
-                        client.sendall(response.read(limit))
-
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        thread = threading.Thread(target=serve, daemon=True)
-        thread.start()
-        try:
-            yield listener.getsockname()[1], requests
-        finally:
-            listener.shutdown(socket.SHUT_RDWR)
-            thread.join(60)
 
 
 class TestRevisions:
@@ -112,8 +80,12 @@ class TestRevisions:
         assert exported("--filter", "running") == ["b1", "b2"]
         # The error in its notes has failed b.
         assert exported("--filter", "outcome:running") == exported("-q", "outcome:running") == []
-        assert exported("-q", "outcome:(ok OR running)") == exported("-q", "outcome:ok", "--revisions", "history")
-        assert exported("-q", "NOT outcome:running") == exported("-q", "NOT outcome:running", "--revisions", "all")
+        assert exported("-q", "outcome:(ok OR running)") == exported(
+            "-q", "outcome:ok", "--revisions", "history"
+        )
+        assert exported("-q", "NOT outcome:running") == exported(
+            "-q", "NOT outcome:running", "--revisions", "all"
+        )
         assert exported("--filter", "running", "--revisions", "all") == ["a1", "b1", "c1", "b2"]
 
     def test_compacted_revisions_are_counted_or_have_rows(self, server, period_end):

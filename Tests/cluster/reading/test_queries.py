@@ -217,13 +217,16 @@ class TestQueries:
         found = lines(path, "events")
         assert [line["unique_id"] for line in found if "unique_id" in line] == ["run-7"] * 2
         assert {line.get("left_out") for line in found} == {None, "other", "administration"}
+        assert {line["left_out"] for line in found if "subtree" in line} == {"other"}
+        assert len(found) < sum(line.get("count", 1) for line in found) == end
         with tarfile.open(path) as archive:
             request = json.load(archive.extractfile("manifest.json"))["request"]
         assert request["q"] == query
         assert "query_time" in request
         key = server.ask("GET", "/tlog/vkey").body.decode().strip()
         for verdict in both_verdicts(path, key):
-            assert "left out without proof" in verdict.stdout
+            assert f"{end - 2} left out without proof" in verdict.stdout
+            assert "README.txt" not in verdict.stdout
         both_verdicts(path, key, "--strict", code=1)
         empty_time = {"format": "tar", "q": query, "until": end, "query_time": ""}
         with tarfile.open(fileobj=io.BytesIO(reader.get("/v1/export", empty_time).body)) as archive:

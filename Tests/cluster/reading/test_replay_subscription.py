@@ -243,7 +243,7 @@ def test_a_dry_run_prints_what_the_reader_then_gets(server):
         shown = server.run("replay", "--subscription", f"s{number}", "--dry-run", token=wide)
         assert readers.subscription(server, f"s{number}").get("read_until") is None
         own = replay(server, f"s{number}", "--dry-run")
-        assert ("reaches more" in shown.stderr, "reaches more" in own.stderr) == (True, False)
+        assert ("wider scope" in shown.stderr, "wider scope" in own.stderr) == (True, False)
         assert shown.stdout == own.stdout == replay(server, f"s{number}").stdout != "", flags
         assert replay(server, f"s{number}", "--dry-run").rows == []
     subscribe(server, "twice", "--filter", "not_host_name:fm1", "--filter", "not_host_name:fm2")

@@ -146,7 +146,7 @@ class TestSubscriptions:
         wide.reader.token = wide.tokens["own"]
         for response in (wide.reader.get(), wide.reader.acknowledge(wide.sequence)):
             assert response.status == 403
-            assert "reach `all`" in response.json["detail"]
+            assert "scope `all`" in response.json["detail"]
 
     def test_administrators_see_all_subscriptions_and_how_far_each_is_behind(self, cluster, wide):
         rows = cluster.run("subscription", "list", "--json").json["subscriptions"]

@@ -91,7 +91,7 @@ class TestGateways:
         # Each node keeps one gateway, so the leader has no reason to hand over.
         cluster.cut("b", 1)
         cluster.cut("a", (2, 3))
-        status_says(cluster, "takes events: node 1 leads", UNREACHED, to="ba")
+        status_says(cluster, "accepts events: node 1 leads", UNREACHED, to="ba")
         status_says(cluster, UNREACHED, code=3, to="b")
         has_metrics(cluster, "daybook_gateway_leader_unreached 1", gateway="b")
 

@@ -32,7 +32,7 @@ class TestUnderLoad:
             node = cluster.leader() % 3 + 1
             load.until_more(rng.randint(1, 200))
             moment = time.monotonic()
-            assert f"node {node} leads and takes events" in cluster.run("transfer", str(node)).stdout
+            assert f"node {node} leads and accepts events" in cluster.run("transfer", str(node)).stdout
             assert cluster.leader() == node
             load.until_more(50)
             gaps.append(longest_gap(load, moment, time.monotonic()))

@@ -169,6 +169,8 @@ class TestReadersAfterExpiry:
             totals = readers.get(f"/v1/export?format=ndjson&revisions={revisions}").lines[-1]["export"]
             assert totals["rows"] == len(NEW) + 1, f"the rows of {revisions}"
             assert len(readers.gone) <= totals["left_out"]["expired"] < readers.horizon
+        said = cluster.run("export", "-o", cluster.directory / "runs.parquet").stderr
+        assert "INCOMPLETE" in said and " expired; events recorded through" in said, said
         summary = cluster.run("export").stdout.splitlines()[-1]
         assert "INCOMPLETE" in summary and " expired; events recorded through" in summary, summary
         table = list(csv.reader(io.StringIO(cluster.run("export", "--include-removed").stdout)))

@@ -221,7 +221,7 @@ def test_failures_name_their_cause_and_the_flag_that_helps(scratch, root, certif
         sender.succeed("sink", "test", "a")
         expect_failure(sender, "b", splunk.url(), "SplunkServerDefaultCert", "--sink-server-name")
         expect_failure(sender, "c", demanding.url(), "certificate required", "--sink-certificate")
-        expect_failure(sender, "d", by_issuing.url(), "the system's authorities", "--sink-ca")
+        expect_failure(sender, "d", by_issuing.url(), "the system's certificate authorities", "--sink-ca")
         expect_failure(sender, "e", f"https://127.0.0.1:{allocate(1)}", "Connection refused")
         expect_failure(sender, "g", f"https://127.0.0.1:{sender.port}", "does not speak TLS")
         plain.is_open.clear()

@@ -95,7 +95,7 @@ class TestReceivers:
         for name in place.all:
             kind, address = place.addresses[name]
             place.sink("create", name, address, "--kind", kind)
-        assert "took a test event" in place.sink("test", "hook", to=FIRST)
+        assert "accepted a test event" in place.sink("test", "hook", to=FIRST)
         names = place.append("a", 120)
         for name, receiver in place.all.items():
             wait_for(receiver, names, 30, name)

@@ -220,7 +220,7 @@ class TestReceiver:
     def test_sink_test_says_that_syslog_confirms_nothing(self, site):
         said = site.sink("test", f"to-{site.ports['tls']}")
         assert "no acknowledgement" in said
-        assert "took" not in said
+        assert "accepted" not in said
         until(lambda: b"sinks/test" in (site.directory / "tls.ndjson").read_bytes(), 60, "the test event")
 
     def test_rsyslog_with_its_default_message_size_gets_the_long_events_whole(self, site):

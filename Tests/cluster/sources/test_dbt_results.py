@@ -24,7 +24,7 @@ def test_the_results_of_each_day_are_runs_of_their_models(append, server):
 
 def test_a_position_beyond_a_list_is_reported(append):
     flags = [flag.replace("timing.0", "timing.2") for flag in suggested(append, results_of(24))]
-    assert "no member timing.2.started_at" in append(results_of(24), *flags, "--dry-run", code=1).stderr
+    assert "no field timing.2.started_at" in append(results_of(24), *flags, "--dry-run", code=1).stderr
 
 
 def test_the_suggestion_keeps_the_users_flags(append):

@@ -18,7 +18,7 @@ from support.harness import ROOT
 from support.paste_addresses import ACCEPTED, REFUSED
 from support.program import daybook
 
-GUIDE = Path(ROOT, "docs", "reference", "filemaker-scripts.md").read_text("utf-8")
+GUIDE = Path(ROOT, "docs", "guides", "filemaker.md").read_text("utf-8")
 LISTINGS = Path(ROOT, "docs", "reference", "filemaker-scripts.txt").read_text("utf-8")
 URL = "https://example.com/daybook"
 SECRET = "dbk_app_must_not_appear"

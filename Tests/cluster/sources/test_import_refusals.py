@@ -201,7 +201,7 @@ def test_a_run_that_may_still_stop_is_left_for_the_next_import(server, append, t
         ),
         (table([f",S,h,f,{TIME}"]), ("--derive-id",), "would never end", ("--set", "duration=0s")),
         (f"{HEADER},notes\nd,S,h,f,2026-11-2", (), "cut off", None),
-        (json.dumps(event("a")), ("--columns", HEADER), "FIELD=MEMBER", None),
+        (json.dumps(event("a")), ("--columns", HEADER), "FIELD=JSON_FIELD", None),
         (
             json.dumps(event("a", user={"pin": 7})),
             ("--other-to-notes", "--columns", "=user.pin"),

@@ -118,7 +118,7 @@ def test_a_nested_member_is_read_but_not_left_out(append):
     log = json.dumps({"job": "A", "at": "2026-11-24 08:00", "stats": {"took": {"s": 90}, "pin": 7}})
     flags = [*suggested(append, log), "--columns", "script_name=job,start_time=at,duration_s=stats.took.s"]
     assert "2026-11-24 08:01:30" in append(log, *flags, "--dry-run").stdout
-    assert "no member stats.pin to leave out" in append(log, *flags, "--columns", "=stats.pin", code=1).stderr
+    assert "no field stats.pin to leave out" in append(log, *flags, "--columns", "=stats.pin", code=1).stderr
 
 
 @pytest.mark.parametrize(

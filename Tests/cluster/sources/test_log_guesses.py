@@ -228,7 +228,7 @@ def test_a_mistyped_member_changes_no_event(append):
     flags = suggested(append, log)
     append(log, *flags)
     done = append(log, *flags, "--columns", flags[1].replace("=conclusion", "=conclusoin"), code=1)
-    assert "has no member conclusoin: did you mean conclusion?" in done.stderr and "recorded" not in done.stdout
+    assert "has no field conclusoin: did you mean conclusion?" in done.stderr and "recorded" not in done.stdout
     assert "2 already there" in append(log, *flags, "--columns", f"{flags[1]},notes.cause=error").stdout
     assert "1 row has changed an event" in append(log.replace("success", "failure"), *flags).stdout
     assert "“0x” is not a duration" in append(log, *flags, "--set", "duration=0x", code=2).stderr

@@ -321,4 +321,4 @@ def test_a_member_of_json_is_left_out_like_a_column(box):
     path = write(box, "users.ndjson", json.dumps(event("json", User="bob", Password="hush")))
     box.run("append", path, *OMISSION, *OTHERS).expect(0, "1 recorded")
     assert rows(box)[-1]["notes"] == [{"User": "bob"}]
-    box.run("append", path, "--columns", "=Pasword", *OTHERS, "--dry-run").expect(1, "no member Pasword")
+    box.run("append", path, "--columns", "=Pasword", *OTHERS, "--dry-run").expect(1, "no field Pasword")

@@ -284,7 +284,7 @@ class TestClients:
     def report(self, pinger, scratch, words, placeholder, *interpreter):
         """Runs the guide's block for a job that succeeds and for one that fails."""
         slug, job, script = interpreter[0], scratch / "job", scratch / "script.ps1"
-        text = replaced(guide(words, "pings"), {GUIDE_URL: pinger.url(slug), placeholder: str(job)})
+        text = replaced(guide(words, "jobs"), {GUIDE_URL: pinger.url(slug), placeholder: str(job)})
         script.write_text(text)
         for code in (0, 7):
             job.write_text(f"#!/bin/sh\necho 'Größe 100%' >&2\nexit {code}\n")
@@ -307,7 +307,7 @@ class TestClients:
 
     def test_powershell_fails_on_the_error_of_a_cmdlet(self, pinger, scratch):
         changes = {GUIDE_URL: pinger.url("cmdlet"), r"& 'C:\Jobs\backup.exe'": "Copy-Item ./nope ./x"}
-        (scratch / "cmdlet.ps1").write_text(replaced(guide("Invoke-RestMethod", "pings"), changes))
+        (scratch / "cmdlet.ps1").write_text(replaced(guide("Invoke-RestMethod", "jobs"), changes))
         run_tool(require("pwsh"), "-NoProfile", "-File", str(scratch / "cmdlet.ps1"))
         assert pinger.states("cmdlet") == [("failed", 2)]
 
@@ -315,7 +315,7 @@ class TestClients:
         home = {"HOME": str(scratch), "BORG_BASE_DIR": str(scratch)}
         (scratch / "files").mkdir()
         run_tool(require("borg"), "init", "-e", "none", f"{scratch}/repository", environment=home)
-        hooks = replaced(guide("ping_url", "pings"), {GUIDE_URL: pinger.url("borg")})
+        hooks = replaced(guide("ping_url", "jobs"), {GUIDE_URL: pinger.url("borg")})
         for repository, code in (("repository", 0), ("missing", 1)):
             places = f"  source_directories: [{scratch}/files]\n  repositories: [{scratch}/{repository}]\n"
             (scratch / "config.yaml").write_text(f"location:\n{places}{hooks}")

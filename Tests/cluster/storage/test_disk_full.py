@@ -77,7 +77,7 @@ def until_told(cluster, is_full):
             b"the disks are full" in health.body,
             cluster.ask("GET", "/v1/cluster", token=cluster.token).json.get("disks_full"),
             b"\ndaybook_cluster_disks_full 1" in ask(cluster.port, "GET", "/metrics").body,
-            "too little room" in cluster.run("status", token=cluster.token, code=None).stdout,
+            "too little free space" in cluster.run("status", token=cluster.token, code=None).stdout,
         }
 
     until(lambda: told() == {is_full}, 60, f"health, status and metrics all say full={is_full}", 0.1)
@@ -88,6 +88,10 @@ class TestThreeFullDisks:
     def test_events_get_503_and_no_node_stops(self, cluster, acknowledged):
         assert not fill(cluster, "all", 60, acknowledged), "no event was refused"
         assert len(acknowledged) > 500
+        # A burst is refused a little above the watermark, where a single event still fits.
+        for node in (1, 2, 3):
+            cluster.leave_free(node, 6 * MIB)
+        until_told(cluster, is_full=True)
         response = cluster.post("one")
         assert response.status == 503
         assert response.header("retry-after")

@@ -167,7 +167,7 @@ def test_a_store_beside_the_node_is_a_warning_until_something_is_erased(cluster)
     store = cluster.data() / time.strftime("set-aside-%Y-%m-%dT%H%M%SZ", time.gmtime())
     store.mkdir()
     until(lambda: str(store) in cluster.run("doctor").output, TIMEOUT, "doctor warns and passes", 0.3)
-    notice = f"not finished: the set-aside store {store}"
+    notice = f"not finished: the old data directory {store}"
     assert notice in cluster.run("erase", "event-0", "--reason", "test").stderr
     assert notice in cluster.run("erase", "event-1", "--reason", "test", "--wait", code=3).stdout
     assert str(store) in until_found(cluster, "erasure-unfinished")["problem"]

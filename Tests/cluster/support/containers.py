@@ -30,7 +30,7 @@ GUIDES_BUCKET = "s3://daybook-backups/daybook"
 
 
 def block(words: str) -> str:
-    return guide(words, "containers")
+    return guide(words, ("containers", "restore#in-containers"))
 
 
 def curl() -> str:

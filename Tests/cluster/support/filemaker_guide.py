@@ -11,10 +11,9 @@ from pathlib import Path
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 # Daybook's table, its own scripts, and the examples that call them.
 PAGES = (
-    "reference/filemaker-scripts.md",
     "reference/filemaker-scripts.txt",
     "guides/filemaker.md",
-    "reference/older-releases.md",
+    "../CHANGELOG.md",
 )
 MANUAL = "".join((DOCS / page).read_text("utf-8") for page in PAGES)
 STRING = r'"(?:\\.|[^"\\])*"'

@@ -7,14 +7,28 @@ from pathlib import Path
 from support.harness import ROOT
 
 BLOCK = re.compile(r"(?ms)^ *```\w*\n(.*?)^ *```$")
-BY_HAND = "docs/reference/manual-clusters.md"
+
+# A guide's name or a path, with `#heading` for one section. A tuple names several of those.
+Pages = str | tuple[str, ...]
+BY_HAND: Pages = ("docs/reference/manual-clusters.md", "tls#in-a-manual-setup", "restore#in-a-manual-setup")
+PACKAGED_BACKUPS: Pages = ("backup", "restore#with-the-package")
 
 
-def guide(words: str, page: str = BY_HAND) -> str:
-    """The only code block of a page that contains these words. `page` is a guide's name, or a path."""
-    path = Path(ROOT, page if page.endswith(".md") else f"docs/guides/{page}.md")
-    blocks: list[str] = [block for block in BLOCK.findall(path.read_text(encoding="utf-8")) if words in block]
-    assert len(blocks) == 1, f"blocks with {words!r} in {path.name}"
+def text_of(page: str) -> str:
+    """A page, or the section of it that a heading of the second level begins."""
+    name, _, heading = page.partition("#")
+    text = Path(ROOT, name if name.endswith(".md") else f"docs/guides/{name}.md").read_text(encoding="utf-8")
+    if not heading:
+        return text
+    sections = {each.partition("\n")[0].lower().replace(" ", "-"): each for each in text.split("\n## ")}
+    return sections[heading]
+
+
+def guide(words: str, page: Pages = BY_HAND) -> str:
+    """The only code block of these pages that contains these words."""
+    pages: tuple[str, ...] = (page,) if isinstance(page, str) else page
+    blocks: list[str] = [block for each in pages for block in BLOCK.findall(text_of(each)) if words in block]
+    assert len(blocks) == 1, f"blocks with {words!r} in {page}"
     return textwrap.dedent(blocks[0])
 
 

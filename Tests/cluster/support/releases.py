@@ -27,7 +27,7 @@ class Release:
         return RECORDED / "released" / self.commit[:7]
 
 
-# Oldest first (docs/reference/versions.md).
+# Oldest first (CHANGELOG.md).
 RELEASES = (
     Release("0.1.0", "db317537952fb317d377af7772318e388d276e3d", protocol=4, rules=2),
     Release("0.2.0", "eb5b249db3067a51a20add8421d1de8e507a3ad1", protocol=5, rules=3),

@@ -130,7 +130,7 @@ class Story:
             waits = self.rng.random() < 0.3
             done = self.server.run("erase", name, "--reason", "request", *["--wait"] * waits, code=None)
             # The status names a set-aside store for a moment after it is deleted.
-            assert done.returncode == 3 * (waits and "the set-aside store" in done.output), done.output
+            assert done.returncode == 3 * (waits and "the old data directory" in done.output), done.output
             self.model.erased.add(name)
             self.model.undone.discard(name)
             self.model.current.pop(name, None)

@@ -1,8 +1,11 @@
 """The slow test files and the recorded stores that take turns in CI, whose time is limited (docs/testing.md)."""
 
+import math
+import zlib
 from pathlib import Path
 
 import pytest
+from checks.costs import recorded_costs
 
 from support.amounts import ROUND
 from support.harness import ROOT
@@ -10,32 +13,22 @@ from support.releases import PREVIOUS, RELEASES, Release
 
 CLUSTER = Path(ROOT, "Tests", "cluster")
 # Each rotating file runs once in this many rounds.
-PERIOD = 3
-# No file of the areas storage, replication, retention, proofs, access and upgrades rotates.
-PATTERNS = (
-    "console/test_console_*.py",
-    "hosts/test_cluster_guide.py",
-    "hosts/test_packaged_backups.py",
-    "hosts/test_fresh_debian.py",
-    "hosts/test_monitoring.py",
-    "hosts/test_invitations.py",
-    "reading/test_clickhouse.py",
-    "gateway/test_request_sweep.py",
-    "alerts/test_pagerduty.py",
-    "commands/test_bad_arguments.py",
-    "gateway/test_slow_uploads.py",
-    "sources/test_collect_sftp.py",
-    "gateway/test_conformance.py",
-    "hosts/test_gateway_host.py",
-    "hosts/test_returning_hosts.py",
-    "containers/test_bucket.py",
-)
+PERIOD = 4
+# All files of these areas run in every round.
+CORE_AREAS = ("access", "proofs", "replication", "retention", "smoke", "storage", "upgrades")
+# So does a file of another area, if Tests/costs.txt records fewer CPU seconds for it.
+CHEAP_SECONDS = 5
+
+
+def rotating_files() -> list[Path]:
+    seconds = {Path(ROOT, file): cost.cpu_seconds for file, cost in recorded_costs().items()}
+    files = (file for file in CLUSTER.glob("*/test_*.py") if file.parent.name not in CORE_AREAS)
+    return [file for file in files if seconds.get(file, math.inf) >= CHEAP_SECONDS]
 
 
 def resting_files(round_number: int) -> set[Path]:
-    """The files that do not run in that round."""
-    files = [file for pattern in PATTERNS for file in sorted(CLUSTER.glob(pattern))]
-    return {file for number, file in enumerate(files) if (number + round_number) % PERIOD}
+    """The files that do not run in that round. A file's turn depends only on its name."""
+    return {file for file in rotating_files() if (zlib.crc32(file.name.encode()) + round_number) % PERIOD}
 
 
 def sample_marks(release: Release) -> list[pytest.MarkDecorator]:

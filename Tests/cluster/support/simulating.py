@@ -1,4 +1,4 @@
-"""Runs seeds of the simulator (docs/internals/simulation.md)."""
+"""Runs seeds of the simulator (tools/simulator/README.md)."""
 
 from support.tools import numbers, run_tool
 

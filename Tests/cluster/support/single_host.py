@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from support.booted import CLIENT, DEADLINE_SECONDS, Network
-from support.guides import guide, replaced
+from support.guides import PACKAGED_BACKUPS, guide, replaced
 from support.harness import until
 from support.ntfy import Ntfy
 from support.packaging import Packages
@@ -63,7 +63,7 @@ class SingleHost:
 
     def follow(self, words: str, variables: str = "") -> str:
         """Runs the block of the backup guide that has these words."""
-        return self.host.run(f"{variables}\n{guide(words, 'backup')}")
+        return self.host.run(f"{variables}\n{guide(words, PACKAGED_BACKUPS)}")
 
     def daybook(self, command: str) -> str:
         return self.host.run(f"daybook {command} {ADMINISTRATOR}")

@@ -21,8 +21,13 @@ def lines(path: Path, prefix: str) -> list[dict[str, Any]]:
 
 
 def labels(path: Path) -> dict[int, str]:
-    """Why events are left out, by sequence."""
-    return {line["sequence"]: line["left_out"] for line in lines(path, "events") if "left_out" in line}
+    """Why events are left out, by sequence. The line of a subtree stands for several."""
+    return {
+        line["sequence"] + offset: line["left_out"]
+        for line in lines(path, "events")
+        if "left_out" in line
+        for offset in range(line.get("count", 1))
+    }
 
 
 def causes(path: Path) -> set[str]:

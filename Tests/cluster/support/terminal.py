@@ -2,25 +2,63 @@
 
 import contextlib
 import os
+import pty
 import re
+import select
 import signal
 import subprocess
 import tempfile
+import threading
 from collections.abc import Iterator
 from pathlib import Path
+from typing import BinaryIO
 
 from support.guides import commands
 from support.harness import BINARY, is_ready, until
 
 # For a line that a reader would repeat, such as the first one after a start or an election.
 RETRY = 'retry() { until "$@"; do sleep 0.2; done; }\n'
+QUESTION = b"[y/n] "
+
+
+@contextlib.contextmanager
+def pseudo_terminal(output: BinaryIO) -> Iterator[int]:
+    """Yields a terminal's device. Copies what it shows to `output`, and answers its questions with yes."""
+    keyboard, device = pty.openpty()
+    ending = threading.Event()
+
+    def watch() -> None:
+        shown = b""
+        while True:
+            is_last = ending.is_set()
+            if select.select([keyboard], [], [], 0 if is_last else 0.05)[0]:
+                piece = os.read(keyboard, 65_536)
+                output.write(piece)
+                output.flush()
+                shown = (shown + piece)[-len(QUESTION) :]
+                if shown == QUESTION:
+                    os.write(keyboard, b"y\n")
+            elif is_last:
+                return
+
+    thread = threading.Thread(target=watch)
+    with open(keyboard, "rb"), open(device, "rb"):
+        thread.start()
+        try:
+            yield device
+        finally:
+            ending.set()
+            thread.join()
 
 
 class Terminal:
-    """`port` stands for the guides' port 7400."""
+    """`port` stands for the guides' port 7400.
 
-    def __init__(self, directory: Path, port: int) -> None:
-        self.directory, self.port = directory, port
+    With `is_interactive`, blocks run in a pseudo-terminal, and each question is answered with yes.
+    """
+
+    def __init__(self, directory: Path, port: int, is_interactive: bool = False) -> None:
+        self.directory, self.port, self.is_interactive = directory, port, is_interactive
         # Each block has its own file, because a server keeps writing while later blocks run.
         self.block_count: int = 0
         self.link(".build/release/daybook", Path(BINARY))
@@ -50,12 +88,13 @@ class Terminal:
         self.block_count += 1
         with (
             self.output_path.open("wb") as output,
+            pseudo_terminal(output) if self.is_interactive else contextlib.nullcontext() as device,
             subprocess.Popen(
                 ["bash", "-e", "-o", "pipefail", "-c", RETRY + script],
                 cwd=self.directory,
                 env=self.variables,
-                stdin=subprocess.DEVNULL,
-                stdout=output,
+                stdin=device or subprocess.DEVNULL,
+                stdout=device or output,
                 stderr=subprocess.STDOUT,
                 start_new_session=True,
             ) as process,

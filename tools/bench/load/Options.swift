@@ -12,7 +12,7 @@ struct UsageError: Error, CustomStringConvertible {
 }
 
 /// The command line: `bench --to HOST:PORT --token-file FILE --mode single|bulk|replay
-/// [--clients N] [--seconds S] [--warm-up S] [--batch EVENTS] [--wire http|redis|nats|postgresql]
+/// [--clients N] [--seconds S] [--warm-up S] [--batch EVENTS] [--wire http|redis|redis-lua|nats|postgresql]
 /// [--fields NAMES] [--pause MILLISECONDS] [--grows 0|1]`.
 struct Options {
     let address: SocketAddress
@@ -54,7 +54,7 @@ struct Options {
             throw UsageError(description: "--mode: single, bulk or replay")
         }
         guard let wire = Wire(rawValue: values["--wire"] ?? "") else {
-            throw UsageError(description: "--wire: http, redis, nats or postgresql")
+            throw UsageError(description: "--wire: http, redis, redis-lua, nats or postgresql")
         }
         self.mode = mode
         self.wire = wire

@@ -41,7 +41,7 @@ struct PeerReader: AnswerReader {
     private mutating func takePart() throws(ResponseDefect) -> Bool {
         switch wire {
         case .http: preconditionFailure("answers of HTTP are read elsewhere")
-        case .redis: try takeReply()
+        case .redis, .redisLua: try takeReply()
         case .nats: try takeMessage()
         case .postgresql: try takeRows()
         }

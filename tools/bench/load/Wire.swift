@@ -3,12 +3,16 @@
 enum Wire: String {
     case http
     case redis
+    /// Redis with the function of `peer_post.lua`, which does the work of a post.
+    case redisLua = "redis-lua"
     case nats
     case postgresql
 
     private static let event = RequestTemplate.eventText
     private static let byteCount = RequestTemplate.eventBytes
     private static let identifier = String(repeating: "0", count: 32)
+    /// The token that `peer_servers.py` gives to Redis.
+    private static let redisToken: String = "bench"
     /// Rows of one transaction in bulk.
     private static let rows = 100
     /// Redis takes less processor time in pages than for one large reply.
@@ -18,7 +22,7 @@ enum Wire: String {
     func greeting(of number: Int) -> RequestTemplate? {
         switch self {
         case .http: return nil
-        case .redis: return RequestTemplate(Array("PING\r\n".utf8))
+        case .redis, .redisLua: return RequestTemplate(Array("PING\r\n".utf8))
         case .nats:
             let text =
                 "CONNECT {\"verbose\": false, \"headers\": true}\r\nSUB _I.\(number) 1\r\n"
@@ -37,10 +41,16 @@ enum Wire: String {
         switch self {
         case .http: preconditionFailure("requests of HTTP are made elsewhere")
         case .redis:
-            let add = Self.command("XADD", "events", "*", "event", Self.event)
-            let text = String(repeating: add, count: eventCount) + Self.command("WAIT", "1", "0")
+            let add = Self.command(["XADD", "events", "*", "event", Self.event])
+            let text = String(repeating: add, count: eventCount) + Self.command(["WAIT", "1", "0"])
             return RequestTemplate(
                 Array(text.utf8), eventCount: eventCount, partCount: eventCount + 1)
+        case .redisLua:
+            let events = [String](repeating: Self.event, count: eventCount)
+            let text =
+                Self.command(["FCALL", "post", "0", Self.redisToken] + events)
+                + Self.command(["WAIT", "1", "0"])
+            return RequestTemplate(Array(text.utf8), eventCount: eventCount, partCount: 2)
         case .nats:
             let headers = "NATS/1.0\r\nNats-Msg-Id: \(Self.identifier)\r\n\r\n"
             let sizes = "\(headers.utf8.count) \(headers.utf8.count + Self.byteCount)"
@@ -66,7 +76,7 @@ enum Wire: String {
     private func replay(from number: Int) -> RequestTemplate {
         switch self {
         case .http: preconditionFailure("requests of HTTP are made elsewhere")
-        case .redis: return Self.redisPage(from: "-")
+        case .redis, .redisLua: return Self.redisPage(from: "-")
         case .nats:
             let consumer =
                 "{\"stream_name\": \"EVENTS\", \"config\": {\"deliver_subject\": \"_D.\(number)\", "
@@ -83,12 +93,12 @@ enum Wire: String {
 
     static func redisPage(from start: String) -> RequestTemplate {
         RequestTemplate(
-            Array(command("XRANGE", "events", start, "+", "COUNT", "\(pageEvents)").utf8))
+            Array(command(["XRANGE", "events", start, "+", "COUNT", "\(pageEvents)"]).utf8))
     }
 
     /// A command of Redis with its arguments.
-    private static func command(_ parts: String...) -> String {
-        parts.reduce("*\(parts.count)\r\n") { $0 + "$\($1.utf8.count)\r\n\($1)\r\n" }
+    private static func command(_ parts: [String]) -> String {
+        "*\(parts.count)\r\n" + parts.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined()
     }
 
     /// A simple query of PostgreSQL: one transaction.

@@ -82,7 +82,7 @@ extension CurlSession {
             return CurlError(failure)
         }
         let trusted: String =
-            route.authorityFile.map { "in \($0)" } ?? "among the system's authorities"
+            route.authorityFile.map { "in \($0)" } ?? "among the system's certificate authorities"
         return CurlError("\(failure) (its issuer is not \(trusted))", kind: .untrustedCertificate)
     }
 }

@@ -68,7 +68,7 @@ package struct TLSFiles: Equatable, Sendable {
     /// A context for connections inside a cluster: both ends present a certificate of
     /// `files.authority`.
     package static func mutual(_ files: TLSFiles) throws(TLSFailure) -> TLSContext {
-        guard let authority = files.authority else { throw TLSFailure("no authority is named") }
+        guard let authority = files.authority else { throw TLSFailure("no CA file is named") }
         let context = try TLSContext()
         try context.present(files)
         try context.trust(authority)
@@ -94,7 +94,7 @@ package struct TLSFiles: Equatable, Sendable {
         if authority == nil || besideSystem,
             unsafe SSL_CTX_set_default_verify_paths(context.pointer) != 1
         {
-            throw TLSFailure("the system's authorities cannot be read")
+            throw TLSFailure("the system's certificate authorities cannot be read")
         }
         unsafe daybook_tls_require_peer(context.pointer)
         return context

@@ -135,7 +135,7 @@ internal import Glibc
         guard let issuer = unknownIssuer(verification: code) else {
             return TLSSessionFailure(kind: kind, description: reason)
         }
-        let trusted = authority.map { "in \($0)" } ?? "among the system's authorities"
+        let trusted = authority.map { "in \($0)" } ?? "among the system's certificate authorities"
         return TLSSessionFailure(
             kind: .unknownIssuer(issuer),
             description: "\(reason) (the issuer \"\(issuer)\" is not \(trusted))")

@@ -8,9 +8,9 @@ enum AccessLines {
         guard let access = status.access else { return "" }
         let kinds = [
             (access.administrators, "administer the cluster"),
-            (access.tokensReachingAll, "tokens that reach all applications"),
-            (access.rolesReachingAll, "roles that reach all applications"),
-            (access.mayRegister, "without a record, may still register"),
+            (access.tokensReachingAll, "tokens whose scope is all applications"),
+            (access.rolesReachingAll, "roles whose scope is all applications"),
+            (access.mayRegister, "without an account type, may still register"),
         ]
         let lines = kinds.compactMap { group, words -> String? in
             let names = group.first

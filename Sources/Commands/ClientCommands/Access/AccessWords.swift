@@ -67,7 +67,7 @@ struct AccessWords {
 
     /// A record gives the role of its name wherever there is one.
     private func text(record: String) -> String {
-        if assignedOnly.contains(record) { return "\(record) where records give that role" }
+        if assignedOnly.contains(record) { return "\(record) where account types give that role" }
         let levels: [String?] = roles.filter { $0.slug == record }.map(\.level)
         let isEverywhere: Bool = levels.count == Set(roles.map(\.application)).count
         guard isEverywhere, !levels.contains(nil), let level = levels.first ?? nil else {

@@ -9,9 +9,9 @@ package enum ApplicationCommand {
             words: ["application", "create"], operands: "SLUG", operandCount: 1,
             summary: "create an application and its initial roles",
             details: """
-                The roles reach only the application's own events, and get no permission that you
+                The roles cover only the application's own events, and get no permission that you
                 lack. Nobody has them until they are assigned. But client, employee or liaison, if
-                --roles names them, also go to every user with the record of that name.
+                --roles names them, also go to every user with the account type of that name.
                 """,
             flags: Flag.connection + [
                 name,

@@ -14,7 +14,7 @@ package enum CanCommand {
                 RESOURCE/ACTION or a path from /openapi.json. With ROUTE, exits with 1 if it is
                 not allowed.
 
-                REACH shows whose data a permission covers: self (the caller's), own (the
+                REACH is a permission's scope, the data that it covers: self (the caller's), own (the
                 application's) or all.
                 """,
             flags: Flag.connection + [
@@ -69,7 +69,7 @@ package enum CanCommand {
         let root = answer.document.root
         let registration =
             answer.isTrue("may_register", root)
-            ? "The user may still register as a client, which gives the role client wherever records do.\n"
+            ? "The user may still register as a client, which gives the role client wherever account types give roles.\n"
             : ""
         guard texts.isEmpty else { return texts.joined(separator: "\n") + registration }
         return Printable.text("user \(answer.text("email", root)) has no role in any application")
@@ -89,7 +89,7 @@ package enum CanCommand {
         guard isWhole else {
             let lines = operations.map { operation in
                 let reach = answer.member("reach", operation).map { _ in
-                    ", reach \(answer.text("reach", operation))"
+                    ", scope \(answer.text("reach", operation))"
                 }
                 return answer.text("operation", operation) + ": "
                     + (answer.isTrue("may", operation)

@@ -15,7 +15,7 @@ package enum ProviderCommand {
                 --map takes a role, or else a level: viewer, auditor, cluster-auditor, editor or
                 administrator.
                 For a provider inside your network, first start the gateways with --sink-allow HOST,
-                and with --sink-ca FILE if its certificate is from a private authority.
+                and with --sink-ca FILE if its certificate is from a private certificate authority.
                 """,
             flags: Flag.connection + settingFlags,
             examples: [
@@ -58,7 +58,7 @@ package enum ProviderCommand {
         .repeated("scope", "SCOPE", "may be repeated (at first: openid, email, profile)"),
         .value("redirect-uri", "URL", "where people return (at first: the console's address)"),
         .value("label", "TEXT", "the provider's name on the login page"),
-        .value("record", "KIND", "client, employee or liaison, for new users (at first: employee)"),
+        .value("record", "KIND", "new users' account type: client, employee (at first) or liaison"),
         .value("session-hours", "N", "how long a sign-in lasts, up to 168 (at first: 12)"),
         .toggle("accept-unverified-addresses", "let in people whose address is not verified"),
         .toggle("carry-links", "let new accounts take over the linked users with their addresses"),
@@ -225,7 +225,7 @@ package enum ProviderCommand {
             "auth method: \(answer.text("auth_method", root))",
             "label: \(answer.optionalText("label", root).flatMap { $0.isEmpty ? nil : $0 } ?? "-")",
             "scopes: \(answer.texts("scopes", root).joined(separator: " "))",
-            "record of new users: \(answer.text("record", root))",
+            "account type of new users: \(answer.text("record", root))",
             "session hours: \(answer.text("session_hours", root))",
             "passwords: \(answer.isTrue("passwords", root) ? "on" : "only for cluster administrators")",
             "unverified addresses: \(answer.isTrue("accept_unverified_addresses", root) ? "accepted" : "refused")",

@@ -42,7 +42,7 @@ package enum RoleCommand {
         .value("name", "NAME", "display name"),
         .repeated("permission", "P", "RESOURCE/ACTION, RESOURCE/* or *; may be repeated"),
         .reach(
-            "events it can access: own (its application's) or all (default for a new role: own)"),
+            "its scope: own (its application's events) or all (default for a new role: own)"),
         .json,
     ]
 

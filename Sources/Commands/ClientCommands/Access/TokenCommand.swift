@@ -23,7 +23,7 @@ package enum TokenCommand {
                     "ping",
                     "make a key with which cron jobs report by calling a URL; --name is their host"),
                 .reach(
-                    "events it can access: own (its application's) or all (default: own, unless "
+                    "its scope: own (its application's events) or all (default: own, unless "
                         + "you changed the role `application`)"),
                 .value(
                     "expires", "WHEN", "a time, or how long it lasts, such as 90d (default: never)"),

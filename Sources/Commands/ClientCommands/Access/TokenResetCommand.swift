@@ -107,7 +107,7 @@ package enum TokenResetCommand {
         case nil: "the server of \(directory) does not respond: read its log, and try again"
         case .noLeader, .pending, .done:
             "no majority of the nodes confirmed the new token. Start the nodes that are down, check "
-                + "that their disks have room, and try again"
+                + "that their disks have free space, and try again"
         }
     }
 

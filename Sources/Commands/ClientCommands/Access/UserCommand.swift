@@ -49,7 +49,8 @@ package enum UserCommand {
                 .value("email", "ADDRESS", "new e-mail address"), RemainingTokens.flag,
                 AccessChanges.confirmFlag,
                 .toggle(
-                    "assigned-roles-only", "the user's records give no roles; =false undoes this"),
+                    "assigned-roles-only",
+                    "the user's account types give no roles; =false undoes this"),
                 .value(
                     "sso-subject", "SUB", "move the user's link to this account at the provider"),
             ] + userFlags,
@@ -70,6 +71,7 @@ package enum UserCommand {
                 files of all nodes soon after, and so are the client addresses in the user's records.
                 Administrator's tokens that the user made end. Applications' tokens are listed, and go on
                 working without --revoke-tokens.
+                With --wait, it exits with 3 if a node is unchecked, as `daybook erase` does.
                 """,
             flags: Flag.connection + [.waitForNodes, RemainingTokens.flag, .json],
             examples: [
@@ -91,7 +93,7 @@ package enum UserCommand {
         .value("phone", "NUMBER", "telephone number"), .value("company", "NAME", "company"),
         .repeated(
             "record", "KIND",
-            "instead of --access, give a role in each application that admits records: liaison (reads), client (records), "
+            "instead of --access, an account type, which gives a role in each application that admits it: liaison (reads), client (records), "
                 + "employee (does both and corrects), or none; may be repeated"),
         .repeated(
             "role", "APP/ROLE", "replaces the assigned roles; none removes all; may be repeated"),

@@ -3,12 +3,12 @@ import JSON
 /// Says who gains what by a new application, or by a new or changed role.
 enum WideningLines {
     static let ofRecords: String =
-        "note: a user's record (client, employee or liaison) gives the role of that name in the built-in applications, "
-        + "and in others that admit records. To limit a user to one application: daybook user update EMAIL --access LEVEL --application SLUG"
+        "note: a user's account type (client, employee or liaison) gives the role of that name in the built-in applications, "
+        + "and in others that admit account types. To limit a user to one application: daybook user update EMAIL --access LEVEL --application SLUG"
 
     static let ofIdleRecords: String =
-        "note: this user has assigned roles only, so a record lets them log in and gives no role. "
-        + "Use --access to change what they may do, or --assigned-roles-only=false to let records give roles"
+        "note: this user has assigned roles only, so an account type lets them log in and gives no role. "
+        + "Use --access to change what they may do, or --assigned-roles-only=false to let account types give roles"
 
     /// `data` is the application or role in the response.
     static func lines(_ answer: JSONAnswer, _ data: Int) -> [String] {

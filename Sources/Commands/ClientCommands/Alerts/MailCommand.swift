@@ -15,7 +15,7 @@ package enum MailCommand {
                 encrypted. Requires an administrator token.
 
                 For a server inside your network, first start the gateways with --sink-allow HOST,
-                and with --sink-ca FILE if its certificate is from a private authority.
+                and with --sink-ca FILE if its certificate is from a private certificate authority.
                 """,
             flags: Flag.connection + [
                 .value(

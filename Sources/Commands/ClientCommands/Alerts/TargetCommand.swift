@@ -11,7 +11,7 @@ package enum TargetCommand {
     package static let commands: [Command] = [
         Command(
             words: ["target", "create"], operands: "NAME", operandCount: 1,
-            summary: "add a place to send alerts to, such as a Slack channel",
+            summary: "add a notification channel for alerts, such as a Slack channel",
             details: """
                 Asks for the webhook URL that Slack, Teams or another service gave you (for
                 pagerduty, the routing key), and stores it encrypted. It can also read the URL and

@@ -11,8 +11,8 @@ package enum SettingsCommand {
             details: """
                 record_reads=true records searches, reads and replays in the log. Exports are
                 always recorded. Requires an administrator token.
-                notify=TARGET,... chooses the targets and mail addresses that hear of
-                Daybook's own problems. notify=none tells nobody, and notify=default the
+                notify=TARGET,... chooses the targets and mail addresses that get
+                Daybook's health alerts. notify=none tells nobody, and notify=default the
                 targets of the monitors of all scripts. `daybook settings notify` shows it.
                 watch_backups=false ends the reports of missing, failed and late backups.
                 """,

@@ -14,6 +14,17 @@ package enum StatusCommand {
                 Exits with 3 if the server accepts no events. Output to a file or pipe has all details.
                 --space can be slow, changes nothing, and needs an
                 administrator's token.
+
+                Of several gateways, it shows the first that reaches a serving leader. In the details, a
+                dash is an unknown figure. LAG counts the entries that a node lacks, as far as the
+                present leader has heard. LOW marks a full disk. REACHABLE is the gateway's link to the
+                node.
+
+                With --space --json, each of the policies has:
+                  events_gone                 how many it would remove
+                  segment_bytes_freed         negative if the segments would grow
+                  index_and_tree_bytes_freed  an estimate
+                  effect                      the effect on the whole directory, as in `compact --json`
                 """,
             flags: Flag.connection + [
                 .toggle("verbose", "show technical details")
@@ -90,12 +101,12 @@ package enum StatusCommand {
             separator: ", ")
         let obstacle: String =
             view.disksAreFull
-            ? "too little room on the disk of node \(low)" : LinkText.noService(view)
+            ? "too little free space on the disk of node \(low)" : LinkText.noService(view)
         let leader = cell(view.leader)
         let verdict =
             serves
-            ? "takes events: node \(leader) leads in term \(view.term)"
-            : "takes no events at the moment: \(obstacle)"
+            ? "accepts events: node \(leader) leads in term \(view.term)"
+            : "accepts no events at the moment: \(obstacle)"
         let text =
             Printable.text("cluster \(view.clusterID), ")
             + Printable.text("version \(view.version)") + "\n"

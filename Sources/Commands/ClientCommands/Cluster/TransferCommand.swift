@@ -34,7 +34,7 @@ package enum TransferCommand {
     static func describe(_ body: [UInt8]) throws(CommandFailure) -> String {
         let answer = try JSONAnswer(body)
         let root = answer.document.root
-        let verb = answer.isTrue("already", root) ? "leads already" : "leads and takes events"
+        let verb = answer.isTrue("already", root) ? "leads already" : "leads and accepts events"
         return Printable.text(
             "node \(answer.text("leader", root)) \(verb), in term \(answer.text("term", root))")
             + "\n"

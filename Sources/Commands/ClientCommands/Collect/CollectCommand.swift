@@ -14,6 +14,24 @@ package enum CollectCommand {
             details: """
                 Reads Event.log, Access.log and scriptEvent.log with their -old files, and never
                 writes to them. Reading again is safe: no run is recorded twice.
+
+                Exits with 1 if a run or the token was refused, or no line about a schedule or run was
+                understood. Exits with 4 if the folder has no readable log, or the state file is locked
+                or cannot be written.
+
+                The summary of --json includes:
+                  runs                     runs that were read; with --state, only new or changed ones.
+                                           Each is in recorded, duplicates, expired, refused or held
+                  expired                  runs whose change was not recorded, as their event has expired
+                  held                     runs that have just started, and wait for their names
+                  server_errors            lines of the level Error that belong to no run
+                  unfinished_lines         files that end inside a line
+                  gaps                     places where lines may have been missed
+                  not_understood           lines that were not understood; too_long: those over 64 KiB
+                  ends_without_start, step_errors_without_run, sessions_without_run
+                                           lines that were understood, but belong to no run
+                  forgotten                open runs beyond the limit of 10,000
+                  never_ran                names of schedules that have a due time, but no run
                 """,
             flags: Flag.connection + [
                 .toggle("follow", "keep reading as the logs grow, until SIGTERM or Ctrl-C"),

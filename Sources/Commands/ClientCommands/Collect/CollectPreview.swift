@@ -4,7 +4,7 @@ import Linux
 
 /// `--dry-run`: shows the runs of all logs. It uses neither a gateway nor the state file.
 struct CollectPreview {
-    /// Scripts in the table. The runs of further ones are only counted.
+    /// Scripts that `--dry-run` lists. The runs of further ones are only counted.
     private static let scriptLimit: Int = 1_000
     private static let outputBytes: Int = 64 * 1_024
 

@@ -10,7 +10,7 @@ import Linux
 ///    what it would have seen had it never stopped.
 /// 3. A copy is deleted once a state that has read it is saved. It appears and goes by a rename.
 struct KeptLogs {
-    /// Further copies are not made, so later rotations lose lines.
+    /// Copies of the logs that are kept while a line needs `--encoding`. Later rotations lose lines.
     private static let copyLimit: Int = 10
     /// Bytes at a file's start that tell its generations apart.
     private static let headBytes: Int = 1_024

@@ -12,6 +12,7 @@ package enum HistoryCommand {
             details: """
                 Lists every revision of the event.
                 `daybook search` finds the UNIQUE_ID.
+                In a pipe each revision is one line with more columns, without what it changed.
                 """,
             flags: [
                 .json,

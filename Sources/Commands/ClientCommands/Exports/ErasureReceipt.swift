@@ -69,8 +69,8 @@ enum ErasureReceipt {
         )
         // Nobody signs them, so they would fail `verify --strict`.
         query.omitsNames = true
-        StandardStream.error.write("waiting for the erasure to be signed (up to a minute)\n")
-        var download = ProofDownload(
+        StandardStream.error.write("waiting for the erasure to be signed\n")
+        var download = ExportDownload(
             client: client, request: query.request, path: path, patience: patience)
         try download.carryOut()
     }

@@ -21,6 +21,8 @@ package enum ExportCommand {
                 deleted. Rows beyond a spreadsheet's limit continue in a second file. Daybook records
                 each export.
 
+                A .parquet file has typed columns, and loads fastest into polars, pandas and DuckDB.
+
                 A .tar file proves to `daybook verify` that its events are unchanged. With --complete
                 it also proves that none is missing; --wait then defaults to 300. Such a file has all
                 that was recorded between the period's events, which after an import can be much more.
@@ -39,7 +41,8 @@ package enum ExportCommand {
                 ),
                 .value(
                     "format", "FORM",
-                    "csv, ndjson, json or tar (default: FILE's extension; csv without one)"),
+                    "csv, ndjson, json, parquet or tar (default: FILE's extension; csv without one)"
+                ),
                 .toggle(
                     "complete",
                     "make a signed .tar file that proves that no event of the period is missing"),
@@ -64,6 +67,7 @@ package enum ExportCommand {
                     + "    --columns outcome,reason -o march.csv",
                 "daybook export --query outcome:failed --since 30d --revisions newest -o failed.csv",
                 "daybook export --since 365d --revisions newest --no-closing-row -o runs.ndjson",
+                "daybook export --since 365d --revisions newest -o runs.parquet",
                 "daybook export --complete --since 2026-03-01 --before 2026-04-01 -o march.tar",
                 "daybook export --resource administration -o changes.json",
             ], run: run)
@@ -104,14 +108,10 @@ package enum ExportCommand {
             }
             query.format = "tar"
             if query.isComplete { try ArchivePeriod.resolve(&query, try HTTPClient(arguments)) }
-            var download = ProofDownload(
+            var download = ExportDownload(
                 client: try HTTPClient(arguments), request: query.request, path: path,
                 patience: Patience(seconds: wait))
             download.isComplete = query.isComplete
-            if StandardStream.error.isTerminal {
-                StandardStream.error.write(
-                    "If Daybook has to sign new events first, this takes about a minute.\n")
-            }
             try download.carryOut()
             if download.eventCount == 0 {
                 StandardStream.error.write(
@@ -122,6 +122,7 @@ package enum ExportCommand {
         }
         // Taken by itself, the start of a finished run is running too.
         if query.revisions == nil, selectsRunning(query) { query.revisions = "history" }
+        if format == .parquet { return try saveParquet(query, arguments, waitSeconds: wait) }
         let files = try ExportFiles(
             path, format, ofAdministration: query.resource == "administration",
             includesRemoved: query.includesRemoved, columns: columns, hasClosingRow: hasClosingRow)
@@ -131,6 +132,23 @@ package enum ExportCommand {
             patience: Patience(seconds: wait))
         try run.carryOut()
         HistoryHints(arguments).printMomentHints(isResultEmpty: !run.hasRows)
+        return .done
+    }
+
+    private static func saveParquet(
+        _ selection: ReplayQuery, _ arguments: Arguments, waitSeconds: UInt64
+    ) throws -> ExitCode {
+        guard let path = arguments.value("out") else {
+            throw UsageError("Parquet exports require --out")
+        }
+        var query: ReplayQuery = selection
+        query.format = "parquet"
+        var download = ExportDownload(
+            client: try HTTPClient(arguments), request: query.request, path: path,
+            patience: Patience(seconds: waitSeconds), isParquet: true)
+        try download.carryOut()
+        if download.eventCount == 0 { StandardStream.error.write(emptyHint) }
+        HistoryHints(arguments).printMomentHints(isResultEmpty: download.eventCount == 0)
         return .done
     }
 

@@ -8,7 +8,7 @@ import HTTPWire
 /// It has only ASCII letters, digits and `-._~/:[]`, so it cannot end a string of a calculation, a
 /// CDATA section or a loader's quoted text. The console's `gateway-address.js` has the same rules.
 struct ScriptsAddress: Equatable, Sendable {
-    /// Bytes of an address. A longer one is refused.
+    /// Bytes of an address in the FileMaker scripts. A longer one is refused.
     static let limit: Int = 1_000
 
     /// With `/api/v1/` at its end.

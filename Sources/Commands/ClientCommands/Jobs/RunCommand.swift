@@ -15,6 +15,32 @@ package enum RunCommand {
 
                 The end of the job's output is recorded too, unless it goes to a terminal. To record the
                 output on a terminal too, add `2>&1 | cat` to the command line.
+
+                The start is one revision, and the stop is the next. Arguments and the environment are
+                never recorded, and the secret of a Daybook token becomes [redacted]. If one `daybook
+                run` runs another, both need --no-output to keep secrets out. The stop has one note:
+                  outcome              ok for the exit code 0 or an --ok-exit-code, unless output was
+                                       discarded; else failed
+                  exit_code            as in a shell: 126 or 127 if the program cannot be run, or 128
+                                       plus the number of a signal
+                  signal, message      only on failure
+                  output               the last 8 KiB of standard output and standard error
+                  output_truncated     there was more
+                  output_discarded     output could not be passed on, as when its reader left
+                  earlier_run_start    the start of the job's oldest run in the spool that was still
+                                       running. That run hangs until it ends, even if this one is ok
+                  earlier_run_unknown  the spool could not be searched, so this run ends no such hang
+                  ending               lost, after SIGKILL for the wrapper or a power cut. There is no
+                                       stop time, and reported_at says when a run or flush found that
+
+                An invalid flag ends the command with 2, before the job. An invalid variable, address or
+                token only gives a warning. Exit codes of --flush:
+                  0     no ended run waits
+                  1     the token was refused, runs wait for another connection, or files were set aside
+                  2, 4  a flag, the token or the spool cannot be used
+                  3     runs still wait
+                With --json it counts the runs: sent, waiting, running, other_connections, refused,
+                damaged.
                 """,
             flags: flags + Flag.connection,
             examples: [

@@ -5,13 +5,16 @@ import Records
 /// The flags of `daybook run`. A bad flag is an error. A bad variable must not keep a job from
 /// running: it gives a warning, and the default.
 struct RunOptions: Sendable {
+    /// The default wait for the gateway after the job.
     static let standardWaitSeconds: UInt64 = 2
-    /// The default once one of several addresses has responded. It covers a silent host, a gateway's
-    /// 3 s to notice that it is cut off, and several rounds of an election.
+    /// The default wait after the job once one of several addresses has responded. It covers a silent host, a
+    /// gateway's 3 s to notice that it is cut off, and several rounds of an election.
     static let failoverWaitSeconds: UInt64 = 10
     static let standardFlushSeconds: UInt64 = 10
     static let longestWaitSeconds: UInt64 = 86_400
+    /// Runs in the spool without `--spool-limit`. Beyond it the oldest ended ones are dropped.
     static let standardSpoolLimit: UInt64 = 10_000
+    /// The largest `--spool-limit`.
     static let largestSpoolLimit: UInt64 = 1_000_000
 
     private(set) var script: String?

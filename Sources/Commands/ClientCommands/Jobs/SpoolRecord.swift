@@ -20,7 +20,7 @@ struct DroppedRuns: Equatable, Sendable {
 /// A file of the spool: the line `daybook-spool 1 CRC`, with the CRC-32C of the rest in decimal, and
 /// a line of JSON.
 struct SpoolRecord: Equatable, Sendable {
-    /// Bytes of a file. A longer one is damaged.
+    /// Bytes of a run's file in the spool. A longer one is damaged.
     static let byteLimit: Int = 1_024 * 1_024
 
     let destination: SpoolDestination

@@ -91,7 +91,7 @@ package enum MonitorCommand {
             isCreated = true
             return "created " + MonitorText(try JSONAnswer(response)).lines
         }
-        if isCreated { try MonitorWarnings(arguments).print(ofNew: body) }
+        if isCreated { try MonitorWarnings(arguments).print(ofNew: arguments.positional[0], body) }
         return code
     }
 
@@ -123,8 +123,9 @@ package enum MonitorCommand {
         try MonitorFlags.requireKinds(arguments)
         let body = try MonitorFlags.body(name: name, arguments)
         let request: HTTPRequest = IdempotentRequest.post("/v1/monitor-previews", body)
-        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
-            MonitorPreviewText.lines(try JSONAnswer(body), zone: arguments.value("time-zone"))
+        let response: JSONAnswer = try HTTPClient(arguments).report(request)
+        return try HTTPClient.show(response: response.bytes, arguments) { _ in
+            MonitorPreviewText.lines(response, zone: arguments.value("time-zone"))
         }
     }
 

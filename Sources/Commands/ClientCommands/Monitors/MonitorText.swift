@@ -76,9 +76,9 @@ package struct MonitorText {
             let end = time("until").map { " until \($0)" } ?? ""
             parts.append("for \(length) at \(cron) (\(response.text("time_zone", node)))\(end)")
         }
-        let start = time("begins_at").map { "quiet from \($0)" } ?? "quiet now"
+        let start = time("begins_at").map { "muted from \($0)" } ?? "muted now"
         parts.append(time("ends_at").map { "\(start) until \($0)" } ?? "not due again")
-        return "quiet time \(response.text("id", node)): \(parts.joined(separator: ", "))"
+        return "maintenance window \(response.text("id", node)): \(parts.joined(separator: ", "))"
     }
 
     /// Also of a preview.

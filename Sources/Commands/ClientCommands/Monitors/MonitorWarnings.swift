@@ -17,15 +17,17 @@ struct MonitorWarnings {
         client = try HTTPClient(arguments)
     }
 
-    func print(ofNew definition: JSONObject) {
+    func print(ofNew name: String, _ definition: JSONObject) {
         printTargets()
-        guard let preview = ask(IdempotentRequest.post("/v1/monitor-previews", definition)) else {
-            return
-        }
+        // Only a query can match no run, and only the preview of the past counts its runs.
+        let hasQuery: Bool = arguments.value("query") != nil
+        let request: HTTPRequest =
+            hasQuery
+            ? IdempotentRequest.post("/v1/monitor-previews", definition)
+            : Self.coverageRequest(name)
+        guard let preview = try? client.report(request) else { return }
         let root: Int = preview.document.root
-        if preview.text("runs", root) == "0", preview.isTrue("complete", root),
-            arguments.value("query") != nil
-        {
+        if hasQuery, preview.text("runs", root) == "0", preview.isTrue("complete", root) {
             Warnings.print(
                 "warning: the query matches no run of the last \(preview.text("days", root)) days: "
                     + "compare it with `daybook scripts`")
@@ -59,7 +61,7 @@ struct MonitorWarnings {
     func printLostRecipients(toldBefore: Bool?) {
         guard toldBefore == true, tellsOwnProblems == false else { return }
         Warnings.print(
-            "warning: nobody hears of Daybook's own problems any more: run `daybook settings notify=TARGET`"
+            "warning: nobody gets Daybook's health alerts any more: run `daybook settings notify=TARGET`"
         )
     }
 
@@ -75,13 +77,18 @@ struct MonitorWarnings {
     /// each is evaluated anew.
     func printIdle(among names: [String]) {
         for name in names {
-            let target = "/v1/monitor-previews?monitor=\(PercentEncoding.encode(name))"
-            guard let response = ask(IdempotentRequest.post(target, ["name": name])),
+            guard let response = try? client.report(Self.coverageRequest(name)),
                 case let preview = MonitorText(response), preview.scheduledCount == 0,
                 let watches = preview.watches
             else { continue }
             Warnings.print(Printable.text("warning: the monitor \(name) now watches \(watches)"))
         }
+    }
+
+    /// Asks what a stored monitor watches now, which replays nothing.
+    private static func coverageRequest(_ name: String) -> HTTPRequest {
+        IdempotentRequest.post(
+            "/v1/monitor-previews?monitor=\(PercentEncoding.encode(name))", ["name": name])
     }
 
     private func printTargets() {

@@ -11,8 +11,8 @@ enum MuteCommand {
         details: """
             Runs that are due meanwhile do not count as missed.
             What is still open afterwards is reported then. The end of a problem that was
-            reported is not held. With --host, --script, --from or --cron it adds a quiet time
-            beside the others. `daybook monitor show` lists them.
+            reported is not held. With --host, --script, --from or --cron it adds a maintenance
+            window beside the others. `daybook monitor show` lists them.
             """,
         flags: Flag.connection + [
             .value("for", "DURATION", "how long, such as 2h or 7d; with --cron, each time"),
@@ -35,8 +35,8 @@ enum MuteCommand {
     static let unmute: Command = .init(
         words: ["monitor", "unmute"], operands: "NAME", operandCount: 1,
         summary: "let a muted monitor send messages again",
-        details: "Quiet times that repeat or have yet to begin stay. Remove one with --id.",
-        flags: Flag.connection + [.value("id", "N", "remove only this quiet time"), .json],
+        details: "Maintenance windows that repeat or have yet to begin stay. Remove one with --id.",
+        flags: Flag.connection + [.value("id", "N", "remove only this maintenance window"), .json],
         examples: ["daybook monitor unmute nightly", "daybook monitor unmute nightly --json"],
         run: runUnmute)
 

@@ -12,7 +12,20 @@ package enum ReplayCommand {
     package static let commands: [Command] = [
         Command(
             words: ["replay"], summary: "print events in log order, one JSON object per line",
-            details: "If the connection is lost, it reconnects and continues after the last row.",
+            details: """
+                If the connection is lost, it reconnects and continues after the last row.
+
+                Each row is printed once and whole. A followed stream that is silent for 60 seconds
+                counts as lost. Exits with 1 if it finds a restored log after reconnecting.
+
+                --subscription reads pages of up to 10,000 rows. It acknowledges each once it is synced
+                to the file or has been read from the pipe, so a killed command repeats up to a page.
+
+                --dry-run takes no lease. It is a plain replay with the subscription's position and
+                conditions. So it refuses two filters of one name, and can show a restart row from
+                before the subscription began. If your token sees more than the subscription, removal
+                rows may differ, and so may old revisions that changed an event's application.
+                """,
             flags: Flag.connection + Flag.selection + [
                 .start("begin at"),
                 .value(
@@ -36,7 +49,7 @@ package enum ReplayCommand {
                 .filter, .writtenBy,
                 .text, .textAttribute,
                 .value(
-                    "fields", "NAMES", "only these members, with commas; `posted`: those of a post"
+                    "fields", "NAMES", "only these fields, with commas; `posted`: those of a post"
                 ).withoutVariable,
                 .toggle("include-removed", "also list removed revisions, without their content")
                     .withoutVariable,
@@ -412,7 +425,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     }
 
     /// Parses the counts of removed revisions in an export's last line.
-    private static func removals(
+    static func removals(
         in line: [UInt8]
     ) throws(CommandFailure) -> (leftOut: LeftOut, countsErasures: Bool) {
         let end = try JSONAnswer(line)

@@ -39,6 +39,10 @@ package enum SinkCommand {
         Command(
             words: ["sink", "list"],
             summary: "list sinks with their lag, skipped events, last success and last error",
+            details: """
+                BEHIND is 0 if nothing is unread. Otherwise it is an upper bound such as <=1200, because
+                it includes events that the sink does not select.
+                """,
             flags: Flag.connection + [.json],
             examples: ["daybook sink list", "daybook sink list --json"], run: list),
         Command(
@@ -92,7 +96,25 @@ package enum SinkCommand {
             arguments.isSet("json")
                 ? sink.raw(sink.document.root) + "\n" : "created \(line(sink))\n")
         printHint(of: sink)
+        if let hint = batchHint(sink.document.root, in: sink) { Warnings.print(hint) }
         return .done
+    }
+
+    /// Events that take about an hour, one request after the other, if the receiver is 50 ms away.
+    private static let slowBacklog: UInt64 = 50_000
+
+    /// Advice for a sink that sends one event a request and is far behind.
+    static func batchHint(_ sink: Int, in answer: JSONAnswer) -> String? {
+        guard ["webhook", "json"].contains(answer.text("kind", sink)),
+            !answer.isTrue("batch", sink),
+            behind(sink, in: answer) != "0", let count = UInt64(answer.text("behind", sink)),
+            count > slowBacklog
+        else { return nil }
+        let name: String = Printable.text(answer.text("name", sink))
+        return
+            "hint: without --batch, \(name) sends one event a request, so up to \(count) waiting "
+            + "events can take hours. If its receiver accepts arrays, run "
+            + "`daybook sink update \(name) --enable batch`"
     }
 
     /// The members for `selectionFlags`.
@@ -134,7 +156,9 @@ package enum SinkCommand {
     }
 
     static func list(_ arguments: Arguments) throws -> ExitCode {
-        try HTTPClient.show(HTTPRequest(target: "/v1/sinks"), arguments) {
+        var hints: [String] = []
+        defer { for hint in hints { Warnings.print(hint) } }
+        return try HTTPClient.show(HTTPRequest(target: "/v1/sinks"), arguments) {
             body throws(CommandFailure) in
             let answer = try JSONAnswer(body)
             var table = Table([
@@ -143,6 +167,7 @@ package enum SinkCommand {
                 ("LAST SUCCESS", .left), ("LAST ERROR", .left), ("OLDEST UNREAD", .left),
             ])
             for sink in answer.elements("sinks", answer.document.root) {
+                if let hint = batchHint(sink, in: answer) { hints.append(hint) }
                 let members: [StaticString] = [
                     "name", "kind", "state", "behind", "address", "reason", "skipped",
                 ]
@@ -164,7 +189,7 @@ package enum SinkCommand {
     static func test(_ arguments: Arguments) throws -> ExitCode {
         try act(arguments, "test") { answer in
             if answer.isTrue("acknowledged", answer.document.root) {
-                return "its receiver took a test event"
+                return "its receiver accepted a test event"
             }
             return "sent a test event. Syslog has no acknowledgement: look for it on the server"
         }

@@ -27,6 +27,7 @@ package enum SubscriptionCommand {
                 An application's token sees those of its application. BEHIND is 0 if nothing is
                 unread. Otherwise it is an upper bound, which includes events that do not match or
                 have expired. OLDEST UNREAD is the age of the first revision that does match.
+                An application's token gets a dash for BEHIND.
                 """,
             flags: Flag.connection + [.json],
             examples: ["daybook subscription list", "daybook subscription list --json"], run: list),

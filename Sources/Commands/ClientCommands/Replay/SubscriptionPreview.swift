@@ -16,8 +16,8 @@ extension ReplayQuery {
         if list.text("reach", row) == "own", try Self.reachesAll(client) {
             // A reach goes by owner. The term does so only from log rules 6 on, and selects no removals.
             Warnings.print(
-                "note: this token reaches more than the subscription, so removal rows, and revisions across "
-                    + "applications from before log rules 6, may differ. A token with the reach own avoids that"
+                "note: this token has a wider scope than the subscription, so removal rows, and revisions across "
+                    + "applications from before the upgrade to 0.5.0, may differ. A token with --reach own avoids that"
             )
             text =
                 (text.isEmpty ? "" : "(\(text)) ") + "application:\(list.text("application", row))"

@@ -59,7 +59,7 @@ struct CheckedNodes {
 
     func setAsideWarnings(mayHave what: String) -> String {
         setAside.map { store in
-            "not finished: the set-aside store \(Printable.text(store.path)) of node \(store.node.id) "
+            "not finished: the old data directory \(Printable.text(store.path)) of node \(store.node.id) "
                 + "may still have \(what). Recover what you need from it, and delete it\n"
         }.joined()
     }

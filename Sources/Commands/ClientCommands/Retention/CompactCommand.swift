@@ -14,12 +14,26 @@ package enum CompactCommand {
             details: """
                 Compacts everything recorded so far, on all nodes. latest removes outdated revisions
                 that every sink and subscription has read; latest:DAYS also keeps what --as-of
-                needs for the last DAYS days. A removed revision leaves a stub, so a repeated post
-                is still recognized as a duplicate. expire:DAYS removes the stubs too and frees
-                their space; a repeated post is then recorded as new.
+                needs for the last DAYS days. A removed revision leaves a tombstone, so a repeated
+                post is still recognized as a duplicate. expire:DAYS removes the tombstones too and
+                frees their space; a repeated post is then recorded as new.
                 drop-damaged gives up the damaged entries of which no node has a good copy.
                 If standard input is a terminal, it first shows what it would remove, and asks.
                 Requires an administrator token.
+
+                With --wait, it exits with 1 if the compaction did not complete, passed over a damaged
+                segment, or another one is under way. It checks all members, also learners. If a node
+                responds but still has old files, it names that node after 5 seconds without progress,
+                and exits with 3 after 10 minutes. It waits 15 seconds for a node that stops responding.
+                An unchecked node does not change the exit code.
+
+                Fields of --wait --json:
+                  state            completed, no-majority or stopped
+                  effect           the effect on the whole data directory; also with --dry-run
+                  checked_nodes    nodes that have the new files and no old ones
+                  unchecked_nodes  nodes that do not respond, were removed during the wait, or still
+                                   have an old data directory that was moved aside
+                  set_aside        those old directories; the text then says "not finished"
                 """,
             flags: Flag.connection + [
                 .value(
@@ -200,7 +214,7 @@ struct RunSummary {
         return EffectText.lines(isUnchanged ? [advice.ifNothingGoes] : [])
             + EffectText.lines([
                 others > 0
-                    ? "\(others) of these were stubs of earlier compactions, or Daybook's own records"
+                    ? "\(others) of these were tombstones of earlier compactions, or Daybook's own records"
                     : ""
             ])
             + EffectText.directory(

@@ -14,7 +14,7 @@ package enum CompactionCommand {
             details: """
                 The newest is first. FREED is the change of one node's segment files, without later
                 compression. A dash means that the log does not say. The policy expire also removes
-                old runs from the list. Requires an administrator token.
+                old compactions from the list. Requires an administrator token.
                 """,
             flags: Flag.connection + [.json],
             examples: ["daybook compaction list", "daybook compaction list --json"], run: list),
@@ -52,7 +52,7 @@ package enum CompactionCommand {
         }
         if let time = all.expiredThrough {
             Warnings.print(
-                "note: runs through \(RFC3339.text(time)) may be missing: their records expire with the events"
+                "note: compactions through \(RFC3339.text(time)) may be missing: their records expire with the events"
             )
         }
         StandardStream.output.write(

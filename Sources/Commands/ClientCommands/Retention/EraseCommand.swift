@@ -28,6 +28,18 @@ package enum EraseCommand {
 
                 --query and --search also erase Daybook's own records of exports, reads and
                 subscriptions that quote the text, and list where else the text remains.
+
+                In the file of --ids-from, spaces count. Exits with 1 if any id was refused.
+
+                --wait checks the nodes as `daybook compact --wait` does, but exits with 3 if one is
+                unchecked. With --receipt FILE, it saves checked_nodes, unchecked_nodes and checked_at
+                in FILE.nodes.json, which is not signed.
+
+                Fields of --search with --json:
+                  records_checked   false if Daybook's own records could not be searched
+                  records_erasable  false if they cannot be erased
+                  remaining         what still has the text, as /v1/erasures/records lists it, with the
+                                    further kinds held-records and spared-records
                 """,
             flags: Flag.selection + [
                 .toggle("dry-run", "list the unique_ids that would be erased, and change nothing"),

@@ -115,7 +115,7 @@ struct ErasedQuotes {
         case "sink": notes.append("the sink \(name): delete or update it, then repeat this command")
         case "monitor" where page.member("quiet_time", holder) != nil:
             notes.append(
-                "a quiet time of the monitor \(name): run `daybook monitor unmute \(name) --id "
+                "a maintenance window of the monitor \(name): run `daybook monitor unmute \(name) --id "
                     + "\(page.text("quiet_time", holder))`, then repeat this command")
         case "monitor":
             notes.append("the monitor \(name): delete or update it, then repeat this command")

@@ -17,8 +17,7 @@ package enum HoldCommand {
                 --since and --before go by start_time, so they also find imported history. An event
                 is held with its whole history if any revision meets the conditions.
 
-                A TIME begins with the year. Without an offset, --since and --before are in the time
-                zone of --application or of your token's application; all else is UTC.
+                A TIME begins with the year. Without an offset, it is in this machine's time zone.
                 """,
             flags: Flag.connection + [.reason, CaseHoldCommand.name] + CaseHoldCommand.scopeFlags,
             examples: [

@@ -7,7 +7,7 @@ import PeerWire
 
 /// The unique_ids of events that match, each once, in the order of the log.
 final class MatchedEvents {
-    /// Most that one command erases.
+    /// Ids that one `erase` accepts.
     static let limit = 1_000_000
 
     /// The gateway's warning that these are nearly all events.

@@ -81,7 +81,7 @@ struct ClusterState {
 
 /// Polls the cluster's status until a compaction or an erasure has finished.
 enum Settling {
-    /// The time without progress after which the command gives up.
+    /// Time without progress after which the wait for a compaction or an erasure is given up.
     static let patienceSeconds: UInt64 = 600
     private static let pauseNanoseconds: UInt64 = 200_000_000
     /// The time without progress after which the command prints which nodes it waits for.

@@ -57,8 +57,21 @@ struct ScriptRequests {
     func overview(
         _ query: [(String, String?)]
     ) throws(CommandFailure) -> JSONAnswer {
-        let query: [(String, String?)] = query + [("limit", "1000")]
-        let first: JSONAnswer = try get("/v1/scripts", query)
+        // Half of what a gateway allows, so that long rows fit into `answerLimit`.
+        var query: [(String, String?)] = query + [("limit", "5000")]
+        do { return try joinPages(after: get("/v1/scripts", query), query) } catch {
+            // During an upgrade, a gateway of release 0.7.0 allows only 1,000 rows.
+            guard error.code == .refused, error.description.contains("1 to 1000") else {
+                throw error
+            }
+            query[query.count - 1].1 = "1000"
+            return try joinPages(after: get("/v1/scripts", query), query)
+        }
+    }
+
+    private func joinPages(
+        after first: JSONAnswer, _ query: [(String, String?)]
+    ) throws(CommandFailure) -> JSONAnswer {
         guard first.member("next_offset", first.document.root) != nil else { return first }
         var (page, offset): (JSONAnswer, Int) = (first, 0)
         var rows: [String] = []

@@ -18,6 +18,10 @@ package enum SearchCommand {
                 Shows each matching event as it is now, the latest first. TERM is one exact text to
                 find in names and notes, in any letter case. For separate words, use --query.
                 `daybook history UNIQUE_ID` shows how an event was changed.
+
+                On a terminal, a failure's reason stands below its row. In a pipe each event is one line
+                with more columns. Those lines are printed 1,000 at a time, so later columns may be
+                wider.
                 """,
             flags: Flag.selection + [
                 .asOf, .writtenBy,
@@ -136,6 +140,9 @@ package enum SearchCommand {
                     table.append(cells(row, page.answer))
                 }
             }
+            if !isTerminal, table.rowCount >= pageSize {
+                StandardStream.output.write(table.drain())
+            }
             shown += UInt64(page.rows.count)
             missing.add(page.missing)
             try pages.advance(to: page.next)
@@ -147,7 +154,7 @@ package enum SearchCommand {
         if !arguments.isSet("json") {
             // A shortened unique_id would be of no use.
             StandardStream.output.write(
-                isTerminal && shown == 0 ? "No events match.\n" : table.text(width: .max))
+                isTerminal && shown == 0 ? "No events match.\n" : table.drain())
         }
         if arguments.value("after") == nil { explain(arguments, isResultEmpty: shown == 0) }
         // Newest first, the expired events would come last.
@@ -205,7 +212,7 @@ package enum SearchCommand {
     private static func append(
         _ row: Int, _ answer: JSONAnswer, for query: SearchQuery, to table: inout Table
     ) {
-        let remark: String = failure(row, answer) ?? notes(row, answer)
+        let remark: String = failure(row, answer) ?? notes(row, answer, isTerminal: true)
         let revision = query.includesEarlier ? [answer.text("revision", row)] : []
         table.append(
             [
@@ -244,21 +251,31 @@ package enum SearchCommand {
             EventTimes.lasted(row, answer), answer.text("outcome", row),
             answer.text("script_name", row),
             answer.text("host_name", row), answer.text("file_name", row),
-            answer.text(writer, row), notes(row, answer),
+            answer.text(writer, row), notes(row, answer, isTerminal: false),
         ]
     }
 
     /// The beginning of the notes, on one line.
-    private static func notes(_ row: Int, _ answer: JSONAnswer) -> String {
-        let isTerminal: Bool = StandardStream.output.isTerminal
+    private static func notes(_ row: Int, _ answer: JSONAnswer, isTerminal: Bool) -> String {
         let notes: [String] = answer.elements("notes", row).prefix(notesWidth).map {
             isTerminal
                 ? NoteText.readable($0, answer)
                 : answer.document.string($0, from: answer.bytes.span) ?? answer.raw($0)
         }
-        let words: [Substring] = notes.joined(separator: "; ").prefix(4 * notesWidth)
-            .split(whereSeparator: \.isWhitespace)
-        return words.isEmpty ? "-" : Table.shorten(words.joined(separator: " "), to: notesWidth)
+        var (line, width, needsSpace): (String, Int, Bool) = ("", 0, false)
+        for (_, character) in zip(0..<4 * notesWidth, notes.joined(separator: "; ")) {
+            guard width <= notesWidth else { break }
+            if character.isWhitespace {
+                needsSpace = !line.isEmpty
+                continue
+            }
+            if needsSpace { line.append(" ") }
+            line.append(character)
+            (width, needsSpace) = (
+                width + TerminalWidth.of(character) + (needsSpace ? 1 : 0), false
+            )
+        }
+        return line.isEmpty ? "-" : Table.shorten(line, to: notesWidth)
     }
 }
 

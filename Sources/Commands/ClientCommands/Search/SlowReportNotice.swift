@@ -74,7 +74,8 @@ final class SlowReportNotice: Sendable {
 }
 
 extension HTTPClient {
-    /// Longer than the minute after which a gateway responds with what it has counted.
+    /// Silence of a gateway during a report: longer than the minute after which it responds with what it has
+    /// counted.
     static let reportNanoseconds: UInt64 = 75_000_000_000
 
     /// The response to a count or to a request about scripts, with the reason if it is slow or incomplete.

@@ -75,7 +75,7 @@ package enum TokenSource {
 }
 
 extension HTTPClient {
-    /// Largest answer that is held in memory.
+    /// Bytes of a response that is not streamed.
     package static let answerLimit = 64 * 1_024 * 1_024
 
     /// The client of a command's gateways.
@@ -128,7 +128,13 @@ extension HTTPClient {
         _ request: HTTPRequest, _ arguments: Arguments,
         _ describe: ([UInt8]) throws(CommandFailure) -> String
     ) throws -> ExitCode {
-        let answer = try HTTPClient(arguments).answer(to: request)
+        try show(response: HTTPClient(arguments).answer(to: request), arguments, describe)
+    }
+
+    package static func show(
+        response answer: [UInt8], _ arguments: Arguments,
+        _ describe: ([UInt8]) throws(CommandFailure) -> String
+    ) throws -> ExitCode {
         StandardStream.output.write(
             arguments.isSet("json")
                 ? answer + (answer.last == 0x0A ? [] : [0x0A])

@@ -9,6 +9,7 @@ import Synchronization
 /// Connects to the first of several addresses that is ready, with overlapping attempts as in
 /// RFC 8305 section 5.
 package struct ConnectionRace {
+    /// The head start of one address over the next.
     static let headStartNanoseconds: UInt64 = 250_000_000
     /// The head start over a gateway that has failed a request or is not ready.
     static let longHeadStartNanoseconds: UInt64 = 1_000_000_000

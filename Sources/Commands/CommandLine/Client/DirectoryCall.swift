@@ -15,7 +15,7 @@ package enum DirectoryCall {
     /// The `data` of an answer.
     package static func data(_ answer: JSONAnswer) throws(CommandFailure) -> Int {
         guard let data = answer.member("data", answer.document.root) else {
-            throw CommandFailure(.notReady, "the response has no \"data\" member")
+            throw CommandFailure(.notReady, "the response has no \"data\" field")
         }
         return data
     }

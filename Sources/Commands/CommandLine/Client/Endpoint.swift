@@ -47,7 +47,7 @@ package struct Endpoint: Equatable, Sendable {
         }
     }
 
-    /// Most gateways that a command tries in turn.
+    /// Gateways in `--to`, and addresses in the FileMaker scripts.
     package static let limit = 16
 
     /// The gateways of `--to`, separated by commas.

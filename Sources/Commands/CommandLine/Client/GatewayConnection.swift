@@ -1,3 +1,4 @@
+import Compression
 package import HTTPWire
 package import Linux
 
@@ -14,6 +15,8 @@ package final class GatewayConnection {
     package var reader: HTTPResponseReader = .init()
     /// Whether a response has begun and is not over.
     var isInBody: Bool = false
+    /// Set while the body of a compressed response is read.
+    var decoder: ZstandardDecoder?
     /// Whether the request was answered before it was sent whole.
     var isCutShort: Bool = false
 

@@ -94,7 +94,13 @@ package struct Gateways {
         guard endpoints.contains(where: { $0.isSecure && $0.fingerprint == nil }) else {
             return nil
         }
+        guard let authority else { return try Self.systemSecurity.get() }
         return try TLSContext.client(authority: authority)
+    }
+
+    /// Loaded once in a process, because parsing the system's authorities takes about 50 ms.
+    private static let systemSecurity: Result<TLSContext, any Error> = .init {
+        try TLSContext.client(authority: nil)
     }
 }
 

@@ -1,4 +1,5 @@
 import Bytes
+import Compression
 package import HTTPWire
 package import Linux
 
@@ -69,7 +70,9 @@ package enum HTTPFailure: Error, Equatable, CustomStringConvertible {
 /// Each wait has an end: `connectNanoseconds` for a connection and for the gateway's first sign of
 /// life on it, `idleNanoseconds` for the next byte in either direction.
 package final class HTTPClient {
+    /// Time to connect to a gateway. The next one is then tried.
     static let connectNanoseconds: UInt64 = 5_000_000_000
+    /// Silence of a gateway after which the next one is tried. Reports and streams allow more.
     package static let idleNanoseconds: UInt64 = 30_000_000_000
     static let readBytes = 256 * 1_024
     /// Statuses after which another gateway may do better.
@@ -231,6 +234,11 @@ package final class HTTPClient {
         let connection =
             if let kept = self.connection { kept } else { try gateways.connect(with: poller) }
         self.connection = connection
+        var request = request
+        // On one host, compression costs more time than it saves.
+        if !connection.gateway.address.isLoopback {
+            request.headers.append(("Accept-Encoding", "zstd"))
+        }
         let bytes = request.encoded(for: connection.endpoint, token: token)
         var offset = 0
         while true {
@@ -239,6 +247,8 @@ package final class HTTPClient {
                 // An answer may come before the request is sent whole: a refusal.
                 connection.isCutShort = offset < bytes.count
                 connection.isInBody = true
+                let isCompressed: Bool = head.value("content-encoding")?.lowercased() == "zstd"
+                connection.decoder = isCompressed ? ZstandardDecoder() : nil
                 return head
             case .needsBytes: break
             case .body, .end: preconditionFailure("a body without its head")
@@ -254,17 +264,31 @@ package final class HTTPClient {
     private func readBody(
         of connection: GatewayConnection, into body: inout [UInt8], _ idleNanoseconds: UInt64
     ) throws(HTTPFailure) -> Bool {
-        while true {
+        reading: while true {
+            // A little at a time, so that the caller's limits apply before memory is taken.
+            do throws(CompressionDefect) {
+                if try connection.decoder?.read(limit: Self.readBytes, into: &body) == true {
+                    return true
+                }
+            } catch { throw .lost("the compressed response is damaged") }
             switch try connection.nextEvent() {
             case .needsBytes:
-                guard try receive(connection, idleNanoseconds) else { return false }
+                guard try receive(connection, idleNanoseconds) else { break reading }
             case .body(let range):
-                body.append(contentsOf: connection.reader.bytes[range])
-                return true
-            case .end: return false
+                guard let decoder = connection.decoder else {
+                    body.append(contentsOf: connection.reader.bytes[range])
+                    return true
+                }
+                decoder.append(connection.reader.bytes[range])
+            case .end: break reading
             case .head: preconditionFailure("a head inside a body")
             }
         }
+        // A proxy may end a broken response in order.
+        guard connection.decoder.take()?.isAtEnd != false else {
+            throw .lost("the compressed response was cut short", cause: .closed)
+        }
+        return false
     }
 
     /// Sends what the kernel takes, once it takes something; reads nothing. Returns the count, 0

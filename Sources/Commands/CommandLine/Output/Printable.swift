@@ -23,15 +23,17 @@ package enum Printable {
     /// `text` with control characters and invisible ones replaced. The joiners U+200C and U+200D stay,
     /// because Persian, Indic scripts and emoji are spelled with them.
     package static func text(_ text: String) -> String {
-        String(
-            String.UnicodeScalarView(
-                text.unicodeScalars.map { scalar in
-                    switch scalar.properties.generalCategory {
-                    case .format where scalar.properties.isJoinControl: scalar
-                    case .control, .format, .lineSeparator, .paragraphSeparator, .surrogate:
-                        "\u{FFFD}"
-                    default: scalar
-                    }
-                }))
+        guard text.unicodeScalars.contains(where: isHidden) else { return text }
+        return String(
+            String.UnicodeScalarView(text.unicodeScalars.map { isHidden($0) ? "\u{FFFD}" : $0 }))
+    }
+
+    private static func isHidden(_ scalar: Unicode.Scalar) -> Bool {
+        if (0x20..<0x7F).contains(scalar.value) { return false }
+        return switch scalar.properties.generalCategory {
+        case .format: !scalar.properties.isJoinControl
+        case .control, .lineSeparator, .paragraphSeparator, .surrogate: true
+        default: false
+        }
     }
 }

@@ -11,6 +11,10 @@ package struct Table {
     private var rows: [[String]] = []
     /// For each row, the lines below it.
     private var remarks: [String] = []
+    /// The widths of the columns in the lines that `drain` has returned; nil before the first.
+    private var drainedWidths: [Int]?
+
+    package var rowCount: Int { rows.count }
 
     package init(_ columns: [(title: String, alignment: Alignment)]) { self.columns = columns }
 
@@ -25,9 +29,7 @@ package struct Table {
     /// have no room follow below, behind the first one again.
     package func text(width: Int = StandardStream.output.terminalColumns ?? .max) -> String {
         let lines = [columns.map(\.title)] + rows
-        var widths = columns.indices.map { place in
-            lines.map { TerminalWidth.of($0[place]) }.max() ?? 0
-        }
+        var widths: [Int] = widest(lines)
         if columns.count > 1, widths.reduce(-2, { $0 + $1 + 2 }) > width {
             widths[0] = min(widths[0], max(width / 2, 1))
         }
@@ -50,16 +52,38 @@ package struct Table {
         }.joined(separator: "\n")
     }
 
-    private func line(_ cells: [String], _ places: [Int], _ widths: [Int]) -> String {
-        var text = ""
-        for place in places {
-            let cell = Self.shorten(cells[place], to: widths[place])
-            let padding = String(
-                repeating: " ", count: max(widths[place] - TerminalWidth.of(cell), 0))
-            text += (columns[place].alignment == .left ? cell + padding : padding + cell) + "  "
+    /// Removes the rows and returns their lines, unshortened; the first call also returns the titles.
+    /// A column is at least as wide as in earlier calls.
+    package mutating func drain() -> String {
+        let titles: [[String]] = drainedWidths == nil ? [columns.map(\.title)] : []
+        let (widths, places): ([Int], [Int]) = (widest(titles + rows), Array(columns.indices))
+        var text: String = titles.map { line($0, places, widths) }.joined()
+        for (cells, below) in zip(rows, remarks) { text += line(cells, places, widths) + below }
+        (rows, remarks, drainedWidths) = ([], [], widths)
+        return text
+    }
+
+    private func widest(_ lines: [[String]]) -> [Int] {
+        columns.indices.map { place in
+            lines.reduce(drainedWidths?[place] ?? 0) { max($0, TerminalWidth.of($1[place])) }
         }
-        while text.last == " " { text.removeLast() }
-        return text + "\n"
+    }
+
+    private func line(_ cells: [String], _ places: [Int], _ widths: [Int]) -> String {
+        let space = UInt8(ascii: " ")
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(widths.reduce(0) { $0 + $1 + 2 })
+        for place in places {
+            let cell: String = Self.shorten(cells[place], to: widths[place])
+            let padding: Int = max(widths[place] - TerminalWidth.of(cell), 0)
+            let before: Int = columns[place].alignment == .left ? 0 : padding
+            bytes += repeatElement(space, count: before)
+            bytes += cell.utf8
+            bytes += repeatElement(space, count: padding - before + 2)
+        }
+        while bytes.last == space { bytes.removeLast() }
+        bytes.append(UInt8(ascii: "\n"))
+        return String(decoding: bytes, as: UTF8.self)
     }
 
     package static func shorten(_ text: String, to width: Int) -> String {

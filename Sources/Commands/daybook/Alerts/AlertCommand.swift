@@ -13,7 +13,7 @@ enum AlertCommand {
     static let commands: [Command] = [
         Command(
             words: ["alert", "check"], operands: "FILE", operandCount: 1,
-            summary: "validate a file of mail rules, without contacting the cluster",
+            summary: "validate a file of alert rules, without contacting the cluster",
             details: """
                 A rule is a line such as
                   alert = notes contains "error" -> devs@example.com
@@ -31,7 +31,7 @@ enum AlertCommand {
             ], run: check),
         Command(
             words: ["alert", "set"], operands: "FILE", operandCount: 1,
-            summary: "replace the cluster's mail rules with those in a file",
+            summary: "replace the cluster's alert rules with those in a file",
             details: """
                 The rules are stored in the log, so all gateways use the same ones. An empty file
                 turns mail off. Requires an administrator token.
@@ -43,7 +43,7 @@ enum AlertCommand {
             ], isDestructive: { _ in true }, run: set),
         Command(
             words: ["alert", "show"], aliases: ["list"],
-            summary: "show the mail rules; for alerts about scripts, see `monitor list`",
+            summary: "show the alert rules; for alerts about scripts, see `monitor list`",
             flags: Flag.connection + [.json],
             examples: ["daybook alert show > rules.conf", "daybook alert show --json"],
             run: show),
@@ -109,7 +109,7 @@ enum AlertCommand {
         StandardStream.output.write(needsLineEnd ? rules + "\n" : rules)
         if rules.isEmpty, StandardStream.output.isTerminal {
             StandardStream.error.write(
-                "There are no mail rules. For alerts about scripts, see `daybook monitor list`.\n")
+                "There are no alert rules. For alerts about scripts, see `daybook monitor list`.\n")
         }
         return .done
     }

@@ -3,7 +3,7 @@ import JSON
 import Linux
 import Records
 
-/// `daybook version`: the release, and what it is told apart by (docs/reference/versions.md).
+/// `daybook version`: the release, and what it is told apart by (docs/guides/upgrading.md).
 enum VersionCommand {
     static let commands: [Command] = [
         Command(

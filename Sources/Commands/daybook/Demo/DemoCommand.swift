@@ -100,7 +100,7 @@ struct DemoCommand {
             ? """
               docker exec -e DAYBOOK_TO=\(url) -e DAYBOOK_TOKEN=\(token) \(ThisHost.name) daybook scripts
 
-            The demo takes plain HTTP on all addresses of its container, and this token may do
+            The demo accepts plain HTTP on all addresses of its container, and this token may do
             everything. Publish its port only on loopback: -p 127.0.0.1:\(port):\(port)
             """
             : """

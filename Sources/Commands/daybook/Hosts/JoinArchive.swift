@@ -13,7 +13,7 @@ import Tar
 // - a setting that names a file travels as that file's contents
 
 /// The tar that an invited host fetches: the files of `storeFiles`, and `settings/FLAG` for each shared
-/// setting, or `settings/FLAG/NAME` for a folder.
+/// setting, or `settings/FLAG/NAME` for a folder. docs/internals/threat-model.md lists them for users.
 struct JoinArchive {
     /// Paths below the data directory, in the order of their installation.
     static let storeFiles: [String] =
@@ -21,7 +21,7 @@ struct JoinArchive {
     private static let authorities: [String] = HostCertificates.sharedFiles.map { "tls/\($0)" }
 
     /// A group is taken whole or not at all, so that one server never gets another's password.
-    private static let groups: [[Flag]] = commonGroups + [webFlags]
+    static let groups: [[Flag]] = commonGroups + [webFlags]
     /// The administrator's certificate is sent only if it is for the shared name.
     private static let webFlags: [Flag] = ["tls-certificate", "tls-key"].map(ServiceSettings.flag)
     /// The settings that should be equal on all hosts.

@@ -8,7 +8,7 @@ enum ListedRestore {
     static func nextStep(isRehearsal: Bool) -> String {
         guard Installation.local.hasHostList, !isRehearsal else { return "next: start Daybook\n" }
         return
-            "next: start Daybook, unless it runs and waits. It takes events once the other hosts have "
+            "next: start Daybook, unless it runs and waits. It accepts events once the other hosts have "
             + "joined it on empty volumes. `daybook health` says what it waits for\n"
     }
 

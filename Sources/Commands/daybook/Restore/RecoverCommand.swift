@@ -15,7 +15,7 @@ enum RecoverCommand {
             summary: "bring back the events, erasures, holds and revocations of replaced stores",
             details: """
                 Run it on a server's host, with an administrator's token. OLD is the server's directory,
-                which stands for all stores that are set aside there. It can also be one of those, a
+                which stands for all old data directories kept there. It can also be one of those, a
                 backup, a bucket, or a copy of a stopped node's directory. None of them is changed.
                 After an interruption, run it again.
 

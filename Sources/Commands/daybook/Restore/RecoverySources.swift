@@ -15,6 +15,10 @@ struct RecoverySources {
     private(set) var paths: [String] = []
     /// The logs of `paths`, and then those of the server's other set-aside stores.
     private var logs: [StoredLog<DirectoryDisk>] = []
+    /// The store of each log.
+    private var stores: [StoreDirectory] = []
+    /// The segments that all stores have. They are read only to find erased or expired events.
+    private let shared: Set<String>
     /// The stores that the user has named one by one.
     private let named: Set<String>
     /// Whether one store was named alone, which asks for all of its erasures.
@@ -35,12 +39,13 @@ struct RecoverySources {
         (self.server, named) = (server, Set(old.map(\.name)))
         isRequested = given.count == 1 && !takesAll
         let aside = Set([server.home, server.disk.path]).sorted().flatMap(OldStores.list).reversed()
+        shared = OldStores.sharedSegments(of: [server] + old + aside)
         var read: [StoreDirectory] = []
         for store in (takesAll ? aside + old : old + aside)
         where !read.contains(where: { Links.areSame($0.disk.path, store.disk.path) }) {
             read.append(store)
             let isRecovered = takesAll || named.contains(store.name)
-            guard let log = OldStores.read(store) else {
+            guard let log = OldStores.read(store, deferring: shared) else {
                 let advice = "run `daybook doctor \(ShellWord.quoted(store.name))`"
                 guard !named.contains(store.name) else {
                     throw CommandFailure(.local, "a file cannot be read: \(advice)")
@@ -52,6 +57,7 @@ struct RecoverySources {
                 continue
             }
             logs.append(log)
+            stores.append(store)
             if isRecovered { paths.append(store.name) }
         }
     }
@@ -75,12 +81,17 @@ struct RecoverySources {
 
     /// Compares the stores with the server's whole log, which has at least the events before `end`.
     func compare(through end: UInt64, skipsErasures: Bool) throws -> RecoveryPlan {
+        var (logs, shared) = (logs, shared)
         for _ in 0..<Self.readLimit {
             do {
-                let present = try StoredLog(on: server.disk)
+                let present = try StoredLog(on: server.disk, deferring: shared)
                 if present.log.loss.isEmpty, present.nextSequence.value >= end {
-                    return try compare(with: present, skipsErasures: skipsErasures)
+                    return try compare(logs, with: present, skipsErasures: skipsErasures)
                 }
+            } catch is RestorationFailure where !shared.isEmpty {
+                // A shared segment may be damaged. Only a full read salvages its other events.
+                logs = zip(stores, logs).map { OldStores.read($0) ?? $1 }
+                shared = []
             } catch is RestorationFailure {}
             Thread.sleep(milliseconds: 1_000)
         }
@@ -90,7 +101,10 @@ struct RecoverySources {
                 + "is damaged. Try again, or run `daybook doctor` on each")
     }
 
-    private func compare(with present: StoredLog<DirectoryDisk>, skipsErasures: Bool) throws
+    private func compare(
+        _ logs: [StoredLog<DirectoryDisk>], with present: StoredLog<DirectoryDisk>,
+        skipsErasures: Bool
+    ) throws
         -> RecoveryPlan
     {
         var (related, foreign) = ([String](), [String]())

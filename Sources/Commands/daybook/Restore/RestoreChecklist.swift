@@ -86,7 +86,7 @@ struct RestoreChecklist {
         }
         if loss.lostState != nil {
             items.append(
-                "Settings that only the state table had. Check sinks, subscriptions, monitors, alert "
+                "Settings that only the snapshot had. Check sinks, subscriptions, monitors, alert "
                     + "rules, and users of single sign-on.")
         }
         if restored.isStateSalvaged {
@@ -233,7 +233,7 @@ struct RestoreChecklist {
             items.append(
                 "The permissions of release 0.1.0: clients and application tokens now revise only "
                     + "their own events. Read in `daybook status` who has access to the whole "
-                    + "cluster, and see docs/reference/older-releases.md.")
+                    + "cluster, and see CHANGELOG.md.")
         }
         if case let mails = restored.losses.droppedMails, mails > 0 {
             let chat: String =
@@ -257,12 +257,12 @@ struct RestoreChecklist {
         let isContainer = Installation.local.isContainer
         let advice: String =
             hasNewTLS
-            ? "TLS certificates: the authority is new. Give clients the new ca.pem, and install "
-                + "certificates of other authorities again."
+            ? "TLS certificates: the certificate authority is new. Give clients the new ca.pem, and install "
+                + "certificates of other CAs again."
             : isContainer
-                ? "TLS: a volume that was empty gets a new authority. Give clients the output of "
+                ? "TLS: a volume that was empty gets a new certificate authority. Give clients the output of "
                     + "`daybook tls show-ca` then."
-                : "TLS certificates and their authority: reuse the old files, or make new ones."
+                : "TLS certificates and their certificate authority: reuse the old files, or make new ones."
         if keys?.hasAuthority != true { items.append(advice) }
         if let policy = restored.losses.suspendedPolicy {
             items.append(

@@ -21,7 +21,7 @@ enum RestoreCommand {
                 There is a new administrator's token, and old tokens stop working without --keep-tokens.
 
                 With --replace, NEW is the directory of a stopped `serve`, and may be DIR itself. The store
-                that is there is set aside. Its target key and certificates stay. The command lists what
+                that is there is moved aside. Its target key and certificates stay. The command lists what
                 that store and other dated backups have beyond the backup, and how to get it back.
                 Their erasures, holds and withdrawals of access are repeated before the first start.
 
@@ -35,6 +35,9 @@ enum RestoreCommand {
                 If a cluster has lost most of its nodes for good, DIR can also be the data directory of
                 a surviving node, which must be stopped. --genesis, --node and --members are for
                 restoring to several nodes.
+
+                With --json, log_ends_at is the time of the last entry, and damage describes any damage.
+                With --replace, set_aside names the old data directory.
                 """,
             flags: [
                 .value(

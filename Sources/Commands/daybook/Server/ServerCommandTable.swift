@@ -11,6 +11,14 @@ enum ServerCommandTable {
 
                 No store is created while this host has backups, a DAYBOOK_ variable is misspelt, or
                 a cluster's secret is set without its hosts. In a container, a new store serves HTTPS.
+
+                It is a node and a gateway in one process, so the help of those two commands applies
+                too. Each of the two gets the whole of --query-memory-mib.
+
+                With --host-name, the certificate is in DIR/tls. Loopback clients may still use plain
+                HTTP; with --insecure-plain-http and no --tls-certificate, all may. With --node-listen,
+                members speak TLS, and each starts without waiting for the others. An empty DIR then
+                counts as a lost disk, and is refused.
                 """,
             flags: [
                 .value("data", "DIR", "where events and settings are kept", isRequired: true),
@@ -33,6 +41,16 @@ enum ServerCommandTable {
             ], run: server("serve", ServeCommand.run)),
         Command(
             words: ["node"], summary: "run a storage node",
+            details: """
+                Use the same --election-timeout-ms and --compact-every on all nodes; --segment-bytes may
+                differ. The heartbeat interval is a fifth of the election timeout, and distant peers get
+                a longer timeout. The variable of --nodes is DAYBOOK_MOVED_NODES.
+
+                --query-memory-mib is at most a quarter of the control group's limit. --readers is 1 to
+                64. Its default is one for each core that the process may use, but at most one for each
+                32 MiB of --query-memory-mib. Each reader has its own buffers, and up to 64 open files.
+                The scrub reads at most 8 MiB/s, whatever --scrub-period-s is.
+                """,
             flags: [
                 .value("data", "DIR", "data directory, created by `init node`", isRequired: true),
                 config,
@@ -62,6 +80,15 @@ enum ServerCommandTable {
             ], run: server("node", ServerCommands.runNode)),
         Command(
             words: ["gateway"], summary: "run an HTTP gateway in front of a cluster",
+            details: """
+                Rate limits apply per gateway, and allow a burst of two seconds' worth. Those of tokens,
+                and of clients behind a trusted proxy, apply per loop. Local processes are exempt from
+                both limits, except behind a trusted proxy. Reads that queue behind other responses wait
+                up to five times --request-deadline-ms.
+
+                The files of --sink-secrets are read for each request, the Mandrill key only at the
+                start. --smtp-ca makes verified TLS mandatory.
+                """,
             flags: [
                 genesis, config, listen, requestDeadline, clientRegistration, consoleURL,
                 consoleApplication,
@@ -157,7 +184,8 @@ enum ServerCommandTable {
         standard: "64")
 
     private static let checkpointPeriod = Flag.value(
-        "checkpoint-every-s", "N", "sign new events at most this often", standard: "60"
+        "checkpoint-every-s", "N", "sign new events this often, sooner if a request waits",
+        standard: "60"
     )
 
     /// Runs a server after warning of its doubtful settings.

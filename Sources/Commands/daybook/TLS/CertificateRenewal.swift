@@ -118,7 +118,7 @@ final class CertificateRenewal: Sendable {
         next.webAuthority = try? TLSCertificate(reading: certificates.webAuthority)
         if let start = next.webAuthority?.start, start > Clock.wallMicroseconds() / 1_000_000 {
             next.errors[file] =
-                "its authority is not valid before \(TLSRenewal.date(start)). If this host's clock is "
+                "its certificate authority is not valid before \(TLSRenewal.date(start)). If this host's clock is "
                 + "right, run `daybook tls renew --dir \(ShellWord.quoted(certificates.directory))`"
         }
     }

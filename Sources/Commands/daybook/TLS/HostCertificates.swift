@@ -70,7 +70,7 @@ struct HostCertificates: Sendable {
                 return []
             }
             return [
-                "the authority in \(webAuthority) has no name constraints for names or for addresses, and every host holds its "
+                "the certificate authority in \(webAuthority) has no name constraints for names or for addresses, and every host holds its "
                     + "key: whoever steals a host can pose as any website to clients that trust it"
             ]
         }
@@ -94,7 +94,7 @@ struct HostCertificates: Sendable {
         guard try !webIssuer.exists || webIssuer.read().key == authority.key else {
             throw CommandFailure(
                 .local,
-                "this host already has another authority, \(webAuthority), which clients may "
+                "this host already has another certificate authority, \(webAuthority), which clients may "
                     + "trust. Leave out --ca-dir, or see \"Replace the web authority\" in the guide tls.md"
             )
         }
@@ -107,7 +107,8 @@ struct HostCertificates: Sendable {
         guard Self.isRoot(authority), authority.key != (try? webIssuer.read())?.key else {
             throw CommandFailure(
                 .local,
-                "peers need an authority of their own: create one with `daybook tls make-ca`")
+                "peers need a certificate authority of their own: create one with `daybook tls make-ca`"
+            )
         }
         try asOwner { try peerIssuer.write(authority) }
     }

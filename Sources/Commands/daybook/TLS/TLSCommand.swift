@@ -49,7 +49,7 @@ enum TLSCommand {
         do throws(SystemError) {
             StandardStream.output.write(try SmallFile.read(path, limit: limit))
         } catch {
-            let cause = "A host gets its authority when it turns on HTTPS or joins a cluster"
+            let cause = "A host gets its CA when it turns on HTTPS or joins a cluster"
             throw CommandFailure(.local, "\(error)" + (error.isAbsent ? ". \(cause)" : ""))
         }
         return .done
@@ -70,7 +70,7 @@ enum TLSCommand {
             : "run on one host at a time:\n  systemctl restart daybook-serve"
         StandardStream.output.write(
             """
-            this host changes to the new authority within a minute, or at a reload
+            this host changes to the new certificate authority within a minute, or at a reload
             next: do the same on every remaining host. Open connections stay, also a removed host's, so
             then \(restart)
 
@@ -84,8 +84,8 @@ enum TLSCommand {
         guard SmallFile.exists(files.certificate) else {
             throw CommandFailure(
                 .local,
-                "\(files.certificate) cannot be found: name the authority's directory with --dir, "
-                    + "or create an authority with `daybook tls make-ca`")
+                "\(files.certificate) cannot be found: name the certificate authority's directory with --dir, "
+                    + "or create a CA with `daybook tls make-ca`")
         }
         return CertifiedKey(
             certificate: try SmallFile.read(files.certificate, limit: limit),
@@ -146,7 +146,10 @@ extension TLSCommand {
     static let commands: [Command] = [
         Command(
             words: ["tls", "make-ca"], summary: "create a certificate authority (CA) for a cluster",
-            details: "Writes DIR/ca.pem and DIR/ca.key.",
+            details: """
+                Writes DIR/ca.pem and DIR/ca.key.
+                The CA is valid for ten years. No file is replaced.
+                """,
             flags: [
                 directory, .value("name", "TEXT", "name of the CA (default: \"daybook cluster\")"),
             ],
@@ -156,10 +159,11 @@ extension TLSCommand {
         Command(
             words: ["tls", "issue"],
             summary: "issue a certificate for a node, a gateway or HTTPS",
-            details:
-                "Signs with DIR/ca.key. A node or gateway certificate identifies its holder on any "
-                + "host.\n"
-                + "A --web certificate must list the host names that HTTPS clients connect to.",
+            details: """
+                Signs with DIR/ca.key. A node or gateway certificate identifies its holder on any host.
+                A --web certificate must list the host names that HTTPS clients connect to.
+                It is valid from a day before it is made, for at most 3,650 days. No file is replaced.
+                """,
             flags: [
                 directory, .value("node", "ID", "for this node: DIR/node-ID.pem and .key"),
                 .value(
@@ -183,9 +187,9 @@ extension TLSCommand {
         TLSUnpacking.command,
         Command(
             words: ["tls", "replace-peer-ca"],
-            summary: "give this host a new authority for peers, to lock another host out",
+            summary: "give this host a new CA for peers, to lock another host out",
             details: "Takes DIR/ca.pem and DIR/ca.key from `daybook tls make-ca`. Run it on every "
-                + "remaining host,\nand then restart one host at a time. Clients notice nothing of the new authority.",
+                + "remaining host,\nand then restart one host at a time. Clients notice nothing of the new CA.",
             flags: [directory, data],
             examples: [
                 "daybook tls replace-peer-ca --dir new-ca",

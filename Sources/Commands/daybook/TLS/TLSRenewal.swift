@@ -41,7 +41,7 @@ enum TLSRenewal {
         }
         if known.end < renewal.limit {
             report.append(
-                "the authority itself runs out on \(date(known.end)): make a new one with "
+                "the certificate authority itself runs out on \(date(known.end)): make a new one with "
                     + "`daybook tls make-ca`, and have all hosts trust both before you issue from it"
             )
         }
@@ -142,11 +142,11 @@ extension TLSCommand {
             "Issues new certificates and keys for the same names. In a directory from "
             + "`daybook setup`,\n"
             + "also writes an archive for each host with renewed certificates. In the folder tls of\n"
-            + "`daybook serve`, extends the authority that clients trust.",
+            + "`daybook serve`, extends the certificate authority that clients trust.",
         flags: [
             directory,
             Flag.repeated(
-                "permit", "NAME", "let that authority vouch for NAME and its neighbours too"
+                "permit", "NAME", "let that CA vouch for NAME and its neighbours too"
             ).withoutVariable,
             .value("within", "DAYS", "renew certificates that expire within DAYS (default: 60)"),
             .value(

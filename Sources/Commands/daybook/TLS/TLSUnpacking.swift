@@ -12,8 +12,10 @@ struct TLSUnpacking {
     static let command = Command(
         words: ["tls", "unpack"], operands: "FILE", operandCount: 1,
         summary: "install a host's archive from `setup` or `tls renew`",
-        details:
-            "Unlike tar, keeps certificates and keys of other issuers. FILE may be - for standard input.",
+        details: """
+            Unlike tar, keeps certificates and keys of other issuers, and a certificate with a name
+            that the archive's lacks. FILE may be - for standard input, and has at most 16 MiB.
+            """,
         flags: [.value("dir", "DIR", "directory to unpack into (default: \(HostFiles.directory))")],
         examples: [
             "daybook tls unpack db1.example.com.tar",
@@ -38,7 +40,7 @@ struct TLSUnpacking {
         guard try former == nil || isTrusted || present("node.pem") != nil else {
             throw CommandFailure(
                 .local,
-                "\(directory)/ca.pem is another authority's: rename it, also in the settings "
+                "\(directory)/ca.pem is another certificate authority's: rename it, also in the settings "
                     + "that name it, and run the command again")
         }
         let issuers = isTrusted ? [authority] : [authority, former ?? []]
@@ -65,7 +67,7 @@ struct TLSUnpacking {
         // A peer's certificate must change with the authority, even while ca.pem has two.
         if let known, known.hosts.isEmpty, known.issuer.hasPrefix("daybook ") { return nil }
         guard issuers.contains(where: { CertificateAuthority.hasSigned(old, authority: $0) }) else {
-            return "this cluster's authority did not issue it"
+            return "this cluster's certificate authority did not issue it"
         }
         guard CertificateAuthority.hasSigned(old, authority: authority) else { return nil }
         let lost = known?.hosts.first { !CertificateAuthority.isFor(host: $0, files[name] ?? []) }

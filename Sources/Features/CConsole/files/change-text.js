@@ -61,7 +61,7 @@ const ENDED_LOGINS = ["unknown", "expired"];
  * `daybook export` asks for ndjson whatever it writes.
  * @type {Record<string, string>}
  */
-const EXPORT_FORMATS = { csv: "A spreadsheet", tar: "A signed archive", json: "A JSON file", ndjson: "A file" };
+const EXPORT_FORMATS = { csv: "A spreadsheet", tar: "A signed archive", json: "A JSON file", parquet: "A Parquet file", ndjson: "A file" };
 
 /** Fields of a monitor that `ruleText` puts into words. */
 const RULE_FIELDS = ["observed_schedule", "cron", "time_zone", "interval_seconds", "grace_seconds", "max_duration_seconds", "per", "failures", "misses", "hung", "slower"];
@@ -131,8 +131,8 @@ function splitAccess({ records, roles, cluster_administrator: full, assigned_rol
     Boolean(full?.new) !== Boolean(full?.old) && `${EVERYTHING.title}: ${full.new ? "given" : "taken away"}`,
     (roles?.old?.length || roles?.new?.length) && `roles: ${step(roles, names)}`,
     // The kind gives no rights to a user who has only assigned roles, and no further ones to a user with full access.
-    records && !isSwitched && !assigned?.new && !full?.new && `kind of user: ${step(records, valueText) || "none"}`,
-    isUpdate && assigned?.old && !assigned.new && "The kind of user now gives roles in every application.",
+    records && !isSwitched && !assigned?.new && !full?.new && `account type: ${step(records, valueText) || "none"}`,
+    isUpdate && assigned?.old && !assigned.new && "The account type now gives roles in every application.",
     isUpdate && assigned?.new && "Only the assigned roles apply now.",
   ].filter(Boolean).map(String), others];
 }
@@ -170,7 +170,7 @@ function fieldTexts(action, details) {
  */
 export function detailsText(record) {
   const { action, details = {} } = record;
-  if (isByProvider(record)) return "At the user's login. Roles that are assigned in Daybook, or given by a record, stay.";
+  if (isByProvider(record)) return "At the user's login. Roles that are assigned in Daybook, or given by an account type, stay.";
   const said = ["changes", "gains", ...UNSHOWN, ...details.application === record.application ? ["application"] : [], ...details.changes ? ["changed", "rights", ...Object.keys(details.changes)] : []];
   const rest = (/** @type {Row} */ all) => Object.fromEntries(Object.entries(all).filter(([name]) => !said.includes(name)));
   if (action === "nodes/repair" || action === "nodes/alarm") return alterations(details, action === "nodes/repair");

@@ -76,4 +76,4 @@ export function compactionSection(signal) {
 /** @param {Row} cluster */
 export const spaceDetails = (cluster) => [spaceTable(cluster), make("p", { id: "last-compaction" }, lastCompactionText(cluster)),
   make("p", { class: "soft" }, "A compaction frees disk space by removing outdated revisions or old events. You see a preview first, and the sizes follow after a few seconds. ",
-    may("compactions/index") && ["To repeat it on a schedule, open ", make("a", { href: "#/retention" }, "Settings > Retention"), ". ", make("code", null, "daybook compaction list"), " shows all runs."])];
+    may("compactions/index") && ["To repeat it on a schedule, open ", make("a", { href: "#/retention" }, "Settings > Retention"), ". ", make("code", null, "daybook compaction list"), " shows all compactions."])];

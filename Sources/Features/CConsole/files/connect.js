@@ -85,7 +85,7 @@ function postWay({ apiURL }) {
   const event = { unique_id: "import-17", script_name: "Import", host_name: "fm1", file_name: "Orders.fmp12", start_time: `${new Date().toISOString().slice(0, 19)}Z`, token: "PASTE-TOKEN-HERE" };
   return way("post", "Post to audit_events_fmp/create", "Any script or web application can send an event as JSON.",
     commandBlock(`curl ${shellQuoted(`${apiURL}audit_events_fmp/create`)} -H 'Content-Type: application/json' -d '${JSON.stringify(event, null, 1).replaceAll("\n", "").replace("{ ", "{")}'`, "Post command", "post-command"),
-    notes(["When the script ends, post the same `unique_id` and members again, with `stop_time` and an array of `notes`. That becomes the event's next revision."]));
+    notes(["When the script ends, post the same `unique_id` and fields again, with `stop_time` and an array of `notes`. That becomes the event's next revision."]));
 }
 
 /** @param {Address} address */

@@ -23,7 +23,7 @@ export function parseIDs(text) {
   if (tooLong >= 0) throw new Error(`Line ${tooLong + 1} has more than ${ID_BYTES} bytes, which is too long for an event ID.`);
   const ids = [...new Set(all.filter(Boolean))];
   if (!ids.length) throw new Error("Enter an event ID.");
-  if (ids.length > LIMITS.listed) throw new Error(`The console takes up to ${LIMITS.listed.toLocaleString("en")} IDs. For more, use daybook erase --ids-from FILE.`);
+  if (ids.length > LIMITS.listed) throw new Error(`The console accepts up to ${LIMITS.listed.toLocaleString("en")} IDs. For more, use daybook erase --ids-from FILE.`);
   return ids;
 }
 

@@ -89,7 +89,7 @@ async function save(selection, name, choice, tell, signal) {
   asked.set("format", isTar(choice) ? "tar" : choice.format);
   if (isComplete) asked.set("complete", "true");
   if (choice.format === "csv") asked.set("columns", "outcome,reason");
-  if (isTar(choice)) tell("Daybook is signing the archive, which can take a minute."); else asked.set("revisions", choice.revisions);
+  if (isTar(choice)) tell("Daybook is signing the archive."); else asked.set("revisions", choice.revisions);
   const response = await send(`/v1/export?${asked}`, { signal, headers: { Prefer: "wait=90" } });
   const parts = await receive(response, (bytes) => tell(`${(bytes / 1e6).toFixed(1)} MB so far`));
   const totals = isTar(choice) ? null : readTotals(await new Blob(parts).slice(-END_BYTES).text(), choice.format);
@@ -124,7 +124,7 @@ function choiceLists(isNarrowed, isPast) {
   };
   return [
     choices("format", [["csv", "Spreadsheet (CSV)"], ["ndjson", "JSON, one event per line"], ["json", "JSON, one document"],
-      ["tar", "Signed archive (unchanged events)"], ["complete", "Signed archive (unchanged and complete)"]]),
+      ["parquet", "Parquet, for data analysis"], ["tar", "Signed archive (unchanged events)"], ["complete", "Signed archive (unchanged and complete)"]]),
     choices("revisions", [["newest", "One for each event"], ["history", "Also the earlier revisions of each event"]]),
   ];
 }
@@ -207,7 +207,9 @@ export async function showExport(parameters, signal) {
  * @returns {Totals}
  */
 function readTotals(end, format) {
-  const line = end.trimEnd().split("\n").pop() ?? "";
+  // Parquet has the last line of NDJSON in its footer. Notes before it may begin in the same way.
+  const lines = format === "parquet" ? /^[^]*(\{"export":[^\n]*)\n[^]*PAR1$/.exec(end)?.[1] ?? "" : end;
+  const line = lines.trimEnd().split("\n").pop() ?? "";
   const json = format === "csv" ? null : /^(?:\{|\],)"export":(\{.*\})\}$/.exec(line);
   if (json) return JSON.parse(json[1]);
   const table = format === "csv" ? /^"(End of the export|To be continued): (\d+) row/.exec(line) : null;

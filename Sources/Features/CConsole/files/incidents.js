@@ -48,7 +48,7 @@ async function dismiss({ id, monitor, problem, run }, { reload, signal }) {
   // A script lists only the newest of its problems.
   const details = found.length ? found : [{ problem, scope: "host", host_name: run.host_name, sequence: Math.max(run.sequence, script.last_run.sequence) }];
   const isDone = await formDialog(`Dismiss: ${run.script_name} (${PROBLEMS[problem].label.toLowerCase()})`, "Dismiss", [],
-    () => `This hides the problem for everybody, and closes its alerts. ${dismissalEffect(details)}`, () => dismissDetails(script, details));
+    () => `This hides the problem for everybody, and closes its incidents. ${dismissalEffect(details)}`, () => dismissDetails(script, details));
   if (!isDone) return;
   let isOpen = true;
   for (let waited = 0; isOpen && waited < CLOSING_SECONDS; waited += 1) {
@@ -56,7 +56,7 @@ async function dismiss({ id, monitor, problem, run }, { reload, signal }) {
     const { incidents } = await ask(`/v1/incidents?state=open&monitor=${encodeURIComponent(monitor)}&limit=1&before=${id + 1}`, { signal });
     isOpen = incidents[0]?.id === id;
   }
-  say(isOpen ? "The problem was dismissed, but its alert is still open" : "The problem was dismissed, and its alert is closed");
+  say(isOpen ? "The problem was dismissed, but its incident is still open" : "The problem was dismissed, and its incident is closed");
   await reload();
 }
 
@@ -68,7 +68,7 @@ function incidentRow(incident, page) {
     make("td", { class: "kind" }, problemBadge(incident.problem)),
     make("td", { class: "who" }, run ? make("a", { href: scriptAddress(run), title: run.script_name }, nameOf(run.script_name)) : make("i", { class: "soft" }, "script unknown"),
       run && make("small", null, placeOf(run, page.namesApplications))),
-    make("td", { class: "what" }, make("p", null, make("span", { class: "sentence" }, withWholeDurations(incident.reason ?? causeText(incident))), make("small", null, "Alert raised ", timeElement(incident.opened_at), run ? [" · on ", nameOf(run.host_name)] : null,
+    make("td", { class: "what" }, make("p", null, make("span", { class: "sentence" }, withWholeDurations(incident.reason ?? causeText(incident))), make("small", null, "Opened ", timeElement(incident.opened_at), run ? [" · on ", nameOf(run.host_name)] : null,
       link(run, incident.problem === "overdue" ? "Open the last run" : "Open the run")))),
     make("td", { class: "state" }, closedAt ? [closing && incident.ending === "withdrawn" ? "Ended, but not recovered" : ENDINGS[incident.ending] ?? incident.ending, make("small", null, timeElement(closedAt), link(closing, "Open the run that ended it"))]
       : make("small", null, incident.notified_at ? "Open" : "Open, no message sent"),

@@ -87,7 +87,7 @@ export function furtherFields(monitor, isNew) {
       onlyFor(LATE_KINDS, labelled("Missed runs in a row before an alert", input("misses", monitor.misses ?? 1, { type: "number", min: 1, required: true }))),
       lengthField("max_duration_seconds", "A run may take at most", monitor.max_duration_seconds, "no limit"),
       labelled("Failures in a row before an alert", input("failures", monitor.failures ?? 1, { type: "number", min: 0, required: true }), "Enter 0 to get no alerts about failed runs."),
-      lengthField("reminder_seconds", "Repeat an open alert every", monitor.reminder_seconds, "never"),
+      lengthField("reminder_seconds", "Repeat the alert for an open incident every", monitor.reminder_seconds, "never"),
       labelled("Which runs count as failed", input("failed_query", monitor.failed_query, { class: "mono", placeholder: "outcome:failed" }))),
     checkbox("hung", "Alert when a run hangs", monitor.hung), checkbox("slower", "Alert when runs get much slower", monitor.slower),
     checkbox("include_notes", "Include the run's details in the alert", monitor.include_notes),
@@ -131,7 +131,7 @@ export function mailFields(monitor, available) {
   /** @type {string[]} */
   const targets = monitor.targets ?? [];
   const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
-  addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
+  addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field accepts mail addresses. For a URL, choose “Add a target”." : "");
   return make("div", { class: "fields-pair" },
     labelled("Mail to", addresses),
     make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }))));

@@ -45,7 +45,7 @@ export function ruleText(monitor) {
     stated ? `A run is expected ${stated}.` : monitor.observed_schedule && "Daybook learns each script's schedule from its earlier runs.",
     (grace || stated) && `A run counts as missed once it is ${grace ? `${lengthText(grace)} late` : "late by 5 minutes for a frequent job, or by 2 hours for a daily one"}.`,
     stated && !monitor.grace_seconds && "A script that often starts late gets more time.",
-    monitor.per === "host" ? "You get a separate alert for each host." : monitor.per === "all" && "A good run of any matching script closes the alert.",
+    monitor.per === "host" ? "You get a separate alert for each host." : monitor.per === "all" && "A good run of any matching script closes the incident.",
   ].filter(Boolean).join(" ");
 }
 

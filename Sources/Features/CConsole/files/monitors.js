@@ -43,16 +43,16 @@ export async function showMonitors(_, signal) {
     const runs = [...open.incidents, ...closed.incidents].map((incident) => incident.run).filter(Boolean);
     const page = { namesApplications: hasSeveralApplications(runs), reload, signal };
     const hasAll = monitors.some((/** @type {Row} */ monitor) => monitor.name === ALL_SCRIPTS.name);
-    replaceKeepingFocus(head, make("h1", null, "Alerts"), make("p", { class: "soft", id: "checked" }, `${plural(monitors.length, "monitor")}, ${plural(open.total, "open alert")}`),
+    replaceKeepingFocus(head, make("h1", null, "Alerts"), make("p", { class: "soft", id: "checked" }, `${plural(monitors.length, "monitor")}, ${plural(open.total, "open incident")}`),
       make("p", { class: "actions" }, button("monitors/create", "New monitor", () => newMonitor(signal)),
         !hasAll && primary(button("monitors/create", "Monitor all scripts", () => createMonitor(ALL_SCRIPTS)))));
     replaceKeepingFocus(body,
       monitors.length > 0 && !evaluated && notice(NOT_EVALUATED),
-      (monitors.length > 0 || open.total > 0) && [title("Open alerts"), open.incidents.length ? incidentTable("open-incidents", "Open alerts", open.incidents, page) : noAlerts(),
+      (monitors.length > 0 || open.total > 0) && [title("Open incidents"), open.incidents.length ? incidentTable("open-incidents", "Open incidents", open.incidents, page) : noAlerts(),
         open.hasMore && more("open", INCIDENTS_AT_ONCE), title("Monitors")],
       monitors.length ? monitorTable(monitors.slice(0, lengths.monitors), available, button) : introduction(), monitors.length > lengths.monitors && more("monitors", MONITORS_AT_ONCE),
       targetSection(available, reload), mailSection(mail, available, reload),
-      closed.incidents.length > 0 && [title("Closed alerts"), incidentTable("closed-incidents", "Closed alerts", closed.incidents, page), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
+      closed.incidents.length > 0 && [title("Closed incidents"), incidentTable("closed-incidents", "Closed incidents", closed.incidents, page), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
   };
   const first = await read();
   if (!first) return;
@@ -95,8 +95,8 @@ function primary(button) {
 
 function noAlerts() {
   const count = problemCount();
-  return make("p", { class: "empty" }, count ? ["No alert is open, but ", make("a", { href: "#/scripts" }, `the Scripts page shows ${plural(count, "problem")}`),
-    ". Usually that is because the runs were imported, or because no monitor watches the script."] : "No alert is open.");
+  return make("p", { class: "empty" }, count ? ["No incident is open, but ", make("a", { href: "#/scripts" }, `the Scripts page shows ${plural(count, "problem")}`),
+    ". Usually that is because the runs were imported, or because no monitor watches the script."] : "No incident is open.");
 }
 
 function introduction() {
@@ -117,7 +117,7 @@ function monitorRow(monitor, available, button) {
   const runs = address({ text: monitor.query ?? "", filters: monitor.application ? [`application:${monitor.application}`] : [] });
   return make("tr", null,
     make("td", { class: "who" }, make("b", null, monitor.name),
-      make("small", { class: monitor.open_incidents ? "bad" : null }, monitor.open_incidents ? plural(monitor.open_incidents, "open alert") : "no open alert"),
+      make("small", { class: monitor.open_incidents ? "bad" : null }, monitor.open_incidents ? plural(monitor.open_incidents, "open incident") : "no open incident"),
       isMuted && make("small", { class: "warn" }, "muted until ", timeElement(monitor.muted_until))),
     make("td", { class: "what" }, ruleText(monitor),
       make("small", null, make("a", { href: runs, class: monitor.query ? "mono" : null }, monitor.query || "All runs"), monitor.application && ` of ${monitor.application}`),
@@ -154,7 +154,7 @@ async function newMonitor(signal) {
 
 /** @param {Row} monitor */
 async function remove(monitor) {
-  const closing = monitor.open_incidents ? ` This closes its ${plural(monitor.open_incidents, "open alert")}.` : "";
+  const closing = monitor.open_incidents ? ` This closes its ${plural(monitor.open_incidents, "open incident")}.` : "";
   if (!await agreed(`Delete the monitor ${monitor.name}?${closing}`, "Delete")) return;
   await ask(monitorPath(monitor), { method: "DELETE" });
   say(`${monitor.name} was deleted`);

@@ -40,7 +40,7 @@ async function choose({ notify, notify_is_default: isDefault }) {
   const addresses = notify.filter((/** @type {string} */ target) => !isChatTarget(target)).join(", ");
   const recipients = make("div", null, targetChoices(notify, available), field("mail", "Mail to", addresses, { placeholder: "ops@example.com, …" }));
   const mode = radios("mode", "Send them to", MODES, isDefault ? "default" : notify.length ? "chosen" : "none");
-  return formDialog("Daybook's own problems", "Save", [mode, recipients], (given) => {
+  return formDialog("Health alerts", "Save", [mode, recipients], (given) => {
     showFields(recipients, given.get("mode") === "chosen");
     return "";
   }, async (given) => {

@@ -28,7 +28,7 @@ function accessCell(user, { roles, applications }) {
   if (!user.records?.length) return make("span", { class: "warn" }, "None yet", remark("may still register as a client"));
   if (user.cluster_administrator) return EVERYTHING.title;
   const named = (/** @type {string} */ name) => roleText(name, roles, applications);
-  const lines = [...(user.assigned_roles_only ? [] : user.records).map((/** @type {string} */ record) => `${record} in every application that admits this kind of user`),
+  const lines = [...(user.assigned_roles_only ? [] : user.records).map((/** @type {string} */ record) => `${record} in every application that admits this account type`),
     ...user.roles.map(named), ...(user.mapped_roles ?? []).map((/** @type {string} */ name) => `${named(name)}, by single sign-on`)];
   return lines.length ? make("span", { class: "people-access" }, lines.map((line) => make("span", null, line))) : make("span", { class: "warn" }, NONE.title);
 }

@@ -108,7 +108,7 @@ async function editProvider(provider) {
     field("scopes", "Scopes (change only if your provider asks for others)", provider.scopes?.join(" ") ?? "openid email profile", { required: true, ...VERBATIM }),
     select("auth_method", "How the secret is sent (keep auto unless logins fail)", ["auto", "client_secret_basic", "client_secret_post"].map((name) => [name, name]), provider.auth_method ?? "auto"),
     make("div", { class: "side-by-side" }, field("session_hours", "Hours that a login lasts", provider.session_hours ?? "12", { type: "number", min: 1, max: 168, required: true }),
-      select("record", "Kind of user (matters only to programmers)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")),
+      select("record", "Account type (matters only to programmers)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")),
     checkbox("accept_unverified_addresses", "Accept unverified e-mail addresses", Boolean(provider.accept_unverified_addresses)),
     make("p", { class: "soft" }, "Authentik needs this. People may then appear under an address that is not theirs, but never get another person's user."));
   // A browser cannot point at a field that is folded away.

@@ -17,8 +17,8 @@ import { identity, runsAddress, scriptAddress, scriptKey } from "./script-links.
 /** Each listed script costs a request. A link leads to the runs of the others. */
 const LISTED_SCRIPTS = 20;
 const REASONS_OF_A_SCRIPT = 3;
-/** The most rows that the server gives at once. */
-const MOST_SCRIPTS = 1000;
+/** The most scripts whose failures are counted. */
+export const MOST_SCRIPTS = 1000;
 
 /**
  * Since yesterday, and on Sunday and Monday since Friday.
@@ -39,7 +39,7 @@ export function failureReader() {
   return async (report, search, signal) => {
     const period = periodOf(report.days);
     const days = String(period.days);
-    const all = report.scripts.length < report.counts.scripts ? await readReport("/v1/scripts", { ...search, days, limit: String(MOST_SCRIPTS) }, signal) : report;
+    const all = report.scripts.length < Math.min(report.counts.scripts, MOST_SCRIPTS) ? await readReport("/v1/scripts", { ...search, days, limit: String(MOST_SCRIPTS) }, signal) : report;
     /** @type {(FailedScript & { counts: number[] })[]} */
     const failed = all.scripts.map((/** @type {Row} */ script) => {
       /** @type {number[]} */

@@ -6,7 +6,7 @@ import { find, make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
 import { mayOpen } from "./navigation.js";
 import { PROBLEMS, ProblemList, findings, problemBadge, timeElement } from "./problems.js";
-import { failureReader, failureSection, failuresAddress } from "./recent-failures.js";
+import { MOST_SCRIPTS, failureReader, failureSection, failuresAddress } from "./recent-failures.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { eventAddress } from "./rows.js";
 import {
@@ -35,8 +35,10 @@ export async function showScripts(parameters, signal) {
   const filter = readFilter(parameters);
   const readFailures = failureReader();
   const read = newestOnly(async (own) => {
-    const report = await readReport("/v1/scripts", { ...given(filter), limit: String(PAGE_SIZE) }, own);
-    return Object.assign(report, { failures: await readFailures(report, given({ ...filter, problem: "", offset: "" }), own) });
+    // The first page also asks for the rows of `readFailures`, because the server assesses every script for each request.
+    const report = await readReport("/v1/scripts", { ...given(filter), limit: String(filter.problem || filter.offset ? PAGE_SIZE : MOST_SCRIPTS) }, own);
+    const failures = await readFailures(report, given({ ...filter, problem: "", offset: "" }), own);
+    return Object.assign(report, { failures }, report.scripts.length > PAGE_SIZE && { scripts: report.scripts.slice(0, PAGE_SIZE), next_offset: PAGE_SIZE });
   }, signal);
   const status = make("p", { id: "checked", class: "soft" });
   const results = make("div");
@@ -119,7 +121,7 @@ function overview(report, filter, problems) {
   return [
     make("div", { class: "answers" }, failureCount(report.failures, filter), kinds.map((problem) => answer(problem, report, filter))),
     shown.length > 0 && make("div", { class: "title" }, make("h2", null, "Problems now")), problems.table(shown),
-    report.other_incidents > 0 && may("monitors/index") && make("p", { class: "banner notice" }, make("a", { href: "#/monitors" }, `See ${plural(report.other_incidents, "more open alert")} under Alerts`)),
+    report.other_incidents > 0 && may("monitors/index") && make("p", { class: "banner notice" }, make("a", { href: "#/monitors" }, `See ${plural(report.other_incidents, "more open incident")} under Alerts`)),
     further.length > 0 && make("p", { class: "further" }, further.map((problem) => make("a", { href: filterAddress({ ...filter, problem }) },
       `${PROBLEMS[problem].label}: show all ${report.counts[problem].toLocaleString("en")}`))),
     report.complete && !report.other_incidents && report.counts.scripts > 0 && kinds.every((problem) => !report.counts[problem]) && make("p", { id: "no-problems", class: "soft" },

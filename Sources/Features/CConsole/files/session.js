@@ -64,7 +64,7 @@ async function useLinkedToken() {
   const token = linkedToken;
   linkedToken = "";
   try {
-    if ((await settings()).demo !== "true") throw new Error("Only a demo server takes a token from a link.");
+    if ((await settings()).demo !== "true") throw new Error("Only a demo server accepts a token from a link.");
     keep(await validateToken(token), false);
     return true;
   } catch (error) {

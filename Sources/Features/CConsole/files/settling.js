@@ -38,7 +38,7 @@ function readFiles(cluster, seen) {
  */
 export function uncheckedNodes({ silent, removed, setAside }, what) {
   return [...silent.map((id) => `Node ${id} does not answer and may still have ${what}, until it has caught up.`),
-    ...setAside.map(({ node, path }) => `Not finished: the set-aside store ${path} of node ${node} may still have ${what}. Recover what you need from it, and delete it.`),
+    ...setAside.map(({ node, path }) => `Not finished: the old data directory ${path} of node ${node} may still have ${what}. Recover what you need from it, and delete it.`),
     ...removed.map((id) => `Node ${id} was removed meanwhile and may still have ${what}: delete its directory.`)];
 }
 

@@ -12,7 +12,7 @@ import { renamingText, slugOf } from "./script-links.js";
 /** @type {Record<string, string>} */
 export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slack", teams: "Teams", json: "Webhook (JSON)" };
 export const SAVE_KEY = "Backups lack the key that decrypts this secret. Save the server's file genesis.target-key, as the guide “Backup and restore” shows.";
-export const TARGET_MEANING = "A target is a place that receives alerts, such as a Slack channel, a Teams channel or your phone.";
+export const TARGET_MEANING = "A target is a notification channel that receives alerts, such as a Slack channel, a Teams channel or your phone.";
 /** @type {Record<string, string>} */
 const HINTS = {
   ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Enter the server and that name here, as in https://ntfy.sh/my-topic. With your own ntfy server, use its address in place of https://ntfy.sh. If you have an ntfy account and a private topic, paste your ntfy access token on a second line.",

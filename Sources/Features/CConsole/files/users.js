@@ -43,8 +43,8 @@ function describe(user, given, members, { roles, provider }) {
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
   const mayRegister = user && !user.suspended && !user.records?.length;
-  return [members.records?.length === 0 && (mayRegister ? `${name} may still register as a client, unless you tick a box under “Kind of user” or choose No access.`
-    : `${name} cannot log in until you tick a box under “Kind of user”.`),
+  return [members.records?.length === 0 && (mayRegister ? `${name} may still register as a client, unless you tick a box under “Account type” or choose No access.`
+    : `${name} cannot log in until you tick a box under “Account type”.`),
   level === CLUSTER_AUDITOR.value && `${name} logs in to ${application}, and can read and export the events of every application.`,
   user && title && "This replaces the access that they were given here, in all applications.",
   user && title && before?.application !== application && !members.password && "They may have to log in to Daybook again after this change.",
@@ -80,7 +80,7 @@ function personFields(user) {
 /** @param {Row | null} user @param {string[]} names of the roles @param {boolean} changesAll */
 function customFields(user, names, changesAll) {
   return make("div", null, changesAll && [
-    choices("records", "Kind of user (tick at least one)", RECORDS, user?.records),
+    choices("records", "Account type (tick at least one)", RECORDS, user?.records),
     make("p", { class: "soft" }, `${RECORDS_NOTE} To limit the person to some applications, also tick “Assigned roles only”, and choose roles below.`),
     checkbox("assigned_roles_only", "Assigned roles only (give only the roles ticked below)", user?.assigned_roles_only)],
   choices("roles", "Assigned roles", names, user?.roles));

@@ -18,7 +18,7 @@ package enum Column: Int, CaseIterable, Sendable {
 
     static let dictionaryCount: Int = 6
 
-    /// nil for the unique_id, which is not stored.
+    /// nil for the unique_id, which has a section of its own.
     package init?(_ attribute: AttributeValue.Attribute) {
         switch attribute {
         case .uniqueID: return nil
@@ -43,8 +43,11 @@ package enum RowFlag: Int, CaseIterable, Sendable {
     case superseded
     /// Its notes have a backslash.
     case escaped
-    /// Its notes are too long for a page, or its times give no plain duration. The record decides.
+    /// Its notes or unique_id are too long to be stored, or its times give no plain duration. The
+    /// record decides.
     case irregular
+    /// Its notes have a number with an exponent.
+    case exponent
 }
 
 /// The numbers of a block's sections, in their order in the file.
@@ -55,7 +58,9 @@ enum SectionNumber {
     /// Row (4) and previous revision (8) of each link that leaves the block.
     static let farLinks: Int = 18
     static let filters: Int = 19
-    static func page(_ index: Int) -> Int { 20 + index }
+    /// The folded unique_ids of all rows, laid out as a `NotesPage`.
+    static let ids: Int = 20
+    static func page(_ index: Int) -> Int { 21 + index }
 }
 
 /// One Zstandard frame; none if the section is empty.
@@ -155,6 +160,7 @@ struct BlockHeader: Equatable, Sendable {
         case SectionNumber.farLinks:
             byteCount.isMultiple(of: Self.farLinkBytes) && byteCount <= Self.farLinkBytes * rowCount
         case SectionNumber.filters: byteCount == pages.last?.filter.upperBound ?? 0
+        case SectionNumber.ids: byteCount >= 2 * rowCount
         case SectionNumber.page(0)...:
             byteCount >= 2 * pages[number - SectionNumber.page(0)].rows.count
         default: true

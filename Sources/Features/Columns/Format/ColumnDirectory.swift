@@ -11,7 +11,7 @@ import SegmentLog
 struct ColumnDirectory: Equatable, Sendable {
     /// "DAYBKCOL"
     private static let magic: UInt64 = 0x4c4f_434b_4259_4144
-    private static let versions: [UInt32] = [1, EventOutcome.rulesVersion, FoldedText.version]
+    private static let versions: [UInt32] = [2, EventOutcome.rulesVersion, FoldedText.version]
     /// The directory's length (4) and checksum (4), and the magic.
     private static let footerBytes: Int = 16
 

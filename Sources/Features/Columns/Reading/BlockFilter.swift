@@ -66,6 +66,7 @@ package struct BlockFilter {
         case .idBytes(let bytes):
             return RowMatches(
                 exactly: bytes.isSubset(of: block.header.idBytes) ? rows : rows.cleared)
+        case .ids(let text): return try block.searchIDs(rows, for: text)
         case .notes(let text, let hashes): return try block.search(rows, for: text, hashes)
         }
     }
@@ -95,6 +96,16 @@ extension ColumnBlock {
         guard accepted.contains(true) else { return rows.cleared }
         loader.work += header.rowCount
         return try numbers(column).select(rows, accepted: accepted)
+    }
+
+    fileprivate func searchIDs(_ rows: RowSet, for text: [UInt8]) throws(ByteDefect) -> RowMatches {
+        let ids: [UInt8] = try section(SectionNumber.ids)
+        var found = RowMatches(exactly: rows.cleared)
+        NotesPage(rows: 0..<header.rowCount, filter: 0..<0)
+            .search(ids.span, for: text, into: &found)
+        loader.work += ids.count / 2 + 8 * header.rowCount
+        return RowMatches(
+            certain: found.certain.intersection(rows), possible: found.possible.intersection(rows))
     }
 
     fileprivate func search(

@@ -5,6 +5,16 @@ import Records
 // row is not even possible, it does not.
 
 /// A `QueryExpression` in terms of columns.
+///
+/// Columns decide most conditions alone. For members of notes and for `id:` they only narrow the
+/// candidates, whose records are then read. So `notes.rows:>1000` reads every record with `rows` in its
+/// notes, and `notes.order:1200` only those that also have `1200`, or a number with an exponent. No
+/// column holds the writer: `written_by` skips segments by their summaries, and reads the records that
+/// the other conditions leave.
+///
+/// A `search.term` also looks inside unique_ids. Each block therefore stores them, at about 20 bytes a
+/// run for UUIDs. They are read only if they have all the term's bytes between them. Bloom filters for
+/// their parts would be about as large as random ids.
 indirect enum ColumnCondition {
     case all([ColumnCondition])
     case any([ColumnCondition])
@@ -17,6 +27,8 @@ indirect enum ColumnCondition {
     case value(Column, (Span<UInt8>) -> Bool)
     /// The block's unique_ids have all these bytes between them.
     case idBytes(ByteSet)
+    /// The unique_id has this folded text.
+    case ids([UInt8])
     /// A folded text with its `GramFilter.hashes`.
     case notes([UInt8], hashes: [Int])
 
@@ -58,9 +70,13 @@ indirect enum ColumnCondition {
             return .value(column) { $0.equals(bytes.span, in: 0..<$0.count) }
         case .pattern(let attribute, let pattern):
             if let column = Column(attribute) { return .value(column) { pattern.matches($0) } }
-            return pattern.hasWildcard ? .all(pattern.parts.map(idPart)) : id(pattern.parts[0])
+            guard pattern.hasWildcard else { return id(pattern.parts[0]) }
+            return .candidate(.all(pattern.parts.filter { !$0.isEmpty }.map(inID)))
         case .member(let member):
-            let texts: [ColumnCondition] = member.requiredTexts.filter { !$0.isEmpty }.map(inNotes)
+            var texts: [ColumnCondition] = member.requiredTexts.filter { !$0.isEmpty }.map(inNotes)
+            if let digits = member.plainDigits {
+                texts.insert(.any([.flag(.exponent), inNotes(digits)]), at: 0)
+            }
             return .candidate(.any([.all(texts), .flag(.irregular)]))
         case .duration(let range):
             let isRegular: ColumnCondition = .not(.flag(.irregular))
@@ -88,7 +104,10 @@ indirect enum ColumnCondition {
         for (attribute, column) in columns where text.attributes.contains(attribute) {
             places.append(.value(column) { text.isFound(inValue: $0) })
         }
-        if text.attributes.contains(.uniqueID) { places.append(idPart(text.folded)) }
+        if text.attributes.contains(.uniqueID) {
+            let id: ColumnCondition = inID(text.folded)
+            places.append(text.wordEnds.isEmpty ? id : .candidate(id))
+        }
         guard text.attributes.contains(.notes) else { return places }
         // A text with a backslash is also looked for in the notes as they were sent.
         if text.folded.contains(UInt8(ascii: "\\")) { places.append(.candidate(.flag(.escaped))) }
@@ -109,8 +128,11 @@ indirect enum ColumnCondition {
         return .candidate(.all([.idBytes(ByteSet(folded)), .range(.idHash, hash...hash)]))
     }
 
-    private static func idPart(_ text: [UInt8]) -> ColumnCondition {
-        .candidate(.idBytes(ByteSet(FoldedText.bytes(of: text))))
+    private static func inID(_ text: [UInt8]) -> ColumnCondition {
+        let folded: [UInt8] = FoldedText.bytes(of: text)
+        return .all([
+            .idBytes(ByteSet(folded)), .any([.ids(folded), .candidate(.flag(.irregular))]),
+        ])
     }
 
     private static func time(_ column: Column, _ range: ClosedRange<Timestamp>) -> ColumnCondition {

@@ -52,6 +52,16 @@ package struct Supersession: Sendable {
 }
 
 /// The links between blocks, for a part of the log that grows in both directions as counts need it.
+///
+/// Each row links to the previous revision of its unique_id, and an event is superseded if a row before
+/// the search's end links to it. So a count needs the links of all later segments. Late starts count as
+/// superseded from the beginning. One bit for each event from the index tables was rejected: a pass
+/// reads the whole index, and cannot go back to a cursor's moment.
+///
+/// A link can become wrong although its own segment is unchanged. A file is rebuilt when a segment that
+/// it links into expires, so clients that revise events of all ages make every expiry rebuild most
+/// files. All files are removed before a takeover or an undone expiry brings revisions back. An erasure
+/// needs neither, because it hides all revisions of its id.
 struct FarLinks {
     /// The blocks of the segment with a sequence, at least up to a second one; nil if they are not to be had.
     typealias Source = (Sequence, Sequence) -> SegmentBlocks?

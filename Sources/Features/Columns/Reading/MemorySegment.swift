@@ -4,6 +4,10 @@ import RevisionTables
 import SegmentLog
 
 /// The columns of a segment without a file, made from its entries as far as reads have needed them.
+///
+/// Making them costs about one scan of the segment. A count scans instead if the segments that it would
+/// have to build outnumber its own by more than eight, or need more than 3/8 of the columns' memory.
+/// Old segments give way to newer ones, and each step of a compaction drops them all.
 struct MemorySegment {
     /// Work for each byte of an entry.
     private static let encodingWork: Int = 10

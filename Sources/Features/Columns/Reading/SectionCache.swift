@@ -3,8 +3,8 @@ import Bytes
 /// The decoded sections of blocks, within a limit of memory. All readers share it.
 ///
 /// Queries pass over the blocks in the same order again and again, so evicting the least recently used
-/// section would keep none that is needed next. It evicts at random. Pages of notes are the largest
-/// and the cheapest to load, and never evict anything else.
+/// section would keep none that is needed next. It evicts at random. Pages of notes and unique_ids
+/// are the largest and the cheapest to load, and never evict anything else.
 package struct SectionCache: Sendable {
     private struct Held {
         let block: StoredBlock.ID
@@ -40,7 +40,7 @@ package struct SectionCache: Sendable {
         guard decoded[block] != nil, section(number, of: block) == nil else { return }
         let held = Held(
             block: block, number: number, byteCount: bytes.capacity + Self.overheadBytes)
-        let isPage: Bool = number >= SectionNumber.page(0)
+        let isPage: Bool = number >= SectionNumber.ids
         guard held.byteCount <= byteLimit, makeRoom(for: held.byteCount, isPage: isPage) else {
             return
         }

@@ -16,6 +16,10 @@ final class NoLock<Value: Sendable>: ReaderLock {
 
 /// Everything that a node's readers keep of columns. A reader that needs both locks takes the
 /// catalogue's first.
+///
+/// With a cache for each reader, every one would need all links and the tail. Filters and sums run
+/// outside the locks, on arrays that never change. Encoding and loading links hold the catalogue's
+/// lock, so other reads of columns can wait for one slice's work.
 package struct SharedColumns {
     let catalogue: any ReaderLock<BlockCatalogue>
     let sections: any ReaderLock<SectionCache>

@@ -19,7 +19,7 @@ struct EncodedBlock {
 
 /// Collects the rows of one block. Each row gets `link`, and a whole event then `append`.
 struct BlockBuilder {
-    /// Bytes of values and notes after which a block ends. This keeps sections within their limit.
+    /// Bytes of values, notes and unique_ids after which a block ends. This keeps sections within their limit.
     private static let contentBytes: Int = 8 * 1_024 * 1_024
     /// Sequences without a row after which a block ends, as in expired segments.
     private static let gapLimit: UInt64 = 4_096
@@ -40,6 +40,9 @@ struct BlockBuilder {
     private var flags: [UInt64] = []
     private var notes: NotesBuilder = .init()
     private var idBytes: ByteSet = .init()
+    /// The two parts of the section of unique_ids.
+    private var idLengths: [UInt8] = []
+    private var idTexts: [UInt8] = []
     private var scratch: [UInt8] = []
 
     private static let flagCount: Int = RowFlag.allCases.count
@@ -51,7 +54,7 @@ struct BlockBuilder {
     }
 
     private var contentByteCount: Int {
-        dictionaries.reduce(notes.byteCount) { $0 + $1.byteCount }
+        dictionaries.reduce(notes.byteCount + idTexts.count) { $0 + $1.byteCount }
     }
 
     var heldBytes: Int { 2 * contentByteCount + 128 * eventRows.count }
@@ -98,7 +101,7 @@ struct BlockBuilder {
         append(IntegerColumn.number(ofTime: record.startedAt.microseconds), to: .startedAt)
         append(IntegerColumn.number(ofTime: recordedAt.microseconds), to: .recordedAt)
         appendDuration(record, row)
-        appendID(bytes.extracting(record.uniqueID))
+        appendID(bytes.extracting(record.uniqueID), row)
         switch EventOutcome(of: record, in: bytes) {
         case .ok: break
         case .failed: set(.failed, row)
@@ -106,9 +109,28 @@ struct BlockBuilder {
         }
         guard let range = record.notes else { return }
         if !notes.append(bytes.extracting(range), row: row) { set(.irregular, row) }
-        var hasBackslash: Bool = false
-        for offset in range where bytes[offset] == UInt8(ascii: "\\") { hasBackslash = true }
+        flagSpellings(in: bytes.extracting(range), row)
+    }
+
+    /// Flags the escapes and exponents of a JSON text, which a search of its folded form would miss.
+    private mutating func flagSpellings(in json: Span<UInt8>, _ row: Int) {
+        var (hasBackslash, hasExponent, isInString): (Bool, Bool, Bool) = (false, false, false)
+        var offset: Int = 0
+        while offset < json.count {
+            let byte: UInt8 = json[offset]
+            if byte == UInt8(ascii: "\\") {
+                (hasBackslash, offset) = (true, offset + 1)
+            } else if byte == UInt8(ascii: "\"") {
+                isInString.toggle()
+            } else if !isInString, byte | 0x20 == UInt8(ascii: "e"), offset > 0,
+                json[offset - 1] &- UInt8(ascii: "0") <= 9
+            {
+                hasExponent = true
+            }
+            offset += 1
+        }
         if hasBackslash { set(.escaped, row) }
+        if hasExponent { set(.exponent, row) }
     }
 
     private mutating func set(_ flag: RowFlag, _ row: Int) {
@@ -147,12 +169,17 @@ struct BlockBuilder {
         }
     }
 
-    private mutating func appendID(_ uniqueID: Span<UInt8>) {
+    private mutating func appendID(_ uniqueID: Span<UInt8>, _ row: Int) {
         scratch.removeAll(keepingCapacity: true)
         FoldedText.append(uniqueID, hasEscapes: false, to: &scratch)
         let folded: [UInt8] = scratch
         idBytes.insert(folded.span)
         append(UInt64(CRC32C.checksum(folded.span)), to: .idHash)
+        guard let length = UInt16(exactly: folded.count + 1) else { return set(.irregular, row) }
+        idLengths.append(contentsOf: repeatElement(0, count: 2 * row - idLengths.count))
+        idLengths.append(littleEndian: length)
+        idTexts += folded
+        idTexts.append(NotesPage.terminator)
     }
 
     /// The block so far. More rows may follow.
@@ -174,7 +201,10 @@ struct BlockBuilder {
         }
         var notes: NotesBuilder = notes
         notes.endPage()
-        for section in [bitmaps, farLinks, notes.filters] + notes.sections {
+        var ids: [UInt8] = idLengths
+        ids.append(contentsOf: repeatElement(0, count: 2 * rowCount - ids.count))
+        ids += idTexts
+        for section in [bitmaps, farLinks, notes.filters, ids] + notes.sections {
             block.append(section: section, zstd)
         }
         block.header.pages = notes.pages

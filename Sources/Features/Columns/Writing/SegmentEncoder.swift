@@ -8,6 +8,13 @@ import SegmentLog
 // Late starts stand outside that chain.
 
 /// Turns the entries of one segment into blocks.
+///
+/// Half of the work is looking up previous revisions. Revision 1 needs none until the log's first
+/// expiry or `drop-damaged`. After that it may follow revisions that a node still has or gets back.
+///
+/// Stubs have rows too: they compress to about 2 bytes each, and let a sequence give its row directly.
+/// No totals are stored, because later revisions, erasures and a reader's scope would each have to be
+/// subtracted.
 struct SegmentEncoder {
     enum Failure: Error {
         case entry(EntryDefect)

@@ -3,11 +3,11 @@ import Records
 
 /// One event, alert or incident in a chat message. Clients wrote its title and values.
 struct ChatEntry: Equatable, Sendable {
-    /// Entries in one message. More wait for the next.
+    /// Entries in one chat message. More wait for the next.
     static let limit: Int = 10
-    /// Bytes of a title or value as it is sent. A longer one is cut, and ends with an ellipsis.
+    /// Bytes of a title or value in a chat message. A longer one is cut, and ends with an ellipsis.
     static let valueBytes: Int = 255
-    /// Bytes of a link. A longer one is left out.
+    /// Bytes of a link in a chat message. A longer one is left out.
     private static let linkBytes: Int = 400
 
     struct Field: Equatable, Sendable {

@@ -12,8 +12,10 @@ package import Records
 ///
 /// No response to a client waits for these alerts. Every failure is retried, because a corrected
 /// secret file mends most of them.
+///
+/// `Retry-After` goes into the log, so that the next holder of the lease respects it too.
 package struct ChatScheduler: Sendable {
-    /// Attempts at once. Further targets wait.
+    /// Chat messages that are sent at once. Further targets wait.
     package static let attemptLimit: Int = 8
     /// From the look-up of the host to the last byte of the request.
     package static let sendNanoseconds: UInt64 = 8_000_000_000

@@ -15,7 +15,7 @@ enum TeamsEncoder {
         ),
     ]
 
-    /// Teams takes 28 KB. Values of a larger message are cut further.
+    /// Bytes of a message to Teams, which accepts 28 KB. The values of a larger one are cut further.
     static let messageBytes: Int = 27_000
 
     static func body(_ entries: [ChatEntry]) -> [UInt8] {

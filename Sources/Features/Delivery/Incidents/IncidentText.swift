@@ -6,7 +6,7 @@ import Times
 
 /// One item of a notice in words. Clients wrote the names and notes in it: every encoder escapes them.
 struct IncidentText: Sendable {
-    /// Bytes of a name in the title or in `Where`. A longer one is cut.
+    /// Bytes of a name in a message about an incident. A longer one is cut.
     private static let nameBytes: Int = 70
 
     let item: IncidentNotice.Item
@@ -235,8 +235,8 @@ struct IncidentText: Sendable {
     private var whatOfMonitor: String {
         item.news == .test
             ? "Somebody asked for this test message."
-            : "Too many incidents are open, so further problems send no message until there is "
-                + "room. `daybook scripts` shows them. Dismiss old problems, or tell an administrator."
+            : "Too many incidents are open, so further problems send no message until some "
+                + "end. `daybook scripts` shows them. Dismiss old problems, or tell an administrator."
     }
 
     /// A warning if the event that is missing may have been posted and refused; otherwise empty.

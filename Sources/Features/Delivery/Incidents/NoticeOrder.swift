@@ -10,6 +10,9 @@ import Records
 /// When a recipient's first message about incidents keeps failing, another job's is tried. If that is
 /// taken and the first then fails again, the first is refused, and the log sets it aside.
 /// A job whose news is in a summary that is held up gets a *part*: a copy with its news alone.
+///
+/// Jobs are told apart by their marks. If a refused message delivers an end later on, reminders of the
+/// incidents that have opened since follow it.
 struct NoticeOrder: Sendable {
     /// Failures of the first message after which another may pass it.
     private static let patience: UInt32 = 3

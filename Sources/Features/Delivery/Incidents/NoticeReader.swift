@@ -9,6 +9,9 @@ package import Records
 // - its runs were asked for after the newest erasure that is known by then
 
 /// Reads the runs that notices name, and their scripts' histories, before each attempt to send them.
+///
+/// It waits at most 8 s for names and notes, and 2 s for learned schedules. An erasure withdraws a chat
+/// request that is not sent yet, but not a mail that has reached its thread.
 package struct NoticeReader: Sendable {
     /// After it a message goes out without the names that are not there yet.
     static let timeoutNanoseconds: UInt64 = 8_000_000_000

@@ -2,6 +2,11 @@ package import Ledger
 package import Records
 
 /// Why an attempt did not hand its mail over, and what that means for the next.
+///
+/// The last results of the server and of each monitor's address are kept like those of targets, under a
+/// digest of the address. Each new failure counts against the server, because Microsoft 365 reports the
+/// sender's problems after the text. An unknown address and a repeated refusal are kept apart
+/// (`outcomes`), so that retries neither raise nor end `mail-failing`.
 package struct MailFailure: Error, Equatable, Sendable {
     package enum Kind: Sendable {
         /// The mail was not taken, and may be taken later.

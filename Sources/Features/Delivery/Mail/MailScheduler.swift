@@ -30,6 +30,10 @@ package struct MailWait: Sendable {
 ///
 /// Its state comes from the directory, where it also checks that the leader has recorded its
 /// reports.
+///
+/// An attempt waits up to 5 minutes for the answer, because a shorter limit would send slow mail again
+/// and again. The client's gateway does not make the first attempt: two gateways would deliver, with a
+/// handover between them.
 package struct MailScheduler: Sendable {
     /// The timeout of an attempt, the same as in Mandrill's own clients. After it, whether the mail
     /// was accepted is unknown.
@@ -42,9 +46,9 @@ package struct MailScheduler: Sendable {
     package static let endingNanoseconds: UInt64 = 5_000_000_000
     /// How much of the lease is left when an attempt begins: time to renew it.
     static let renewalNanoseconds: UInt64 = 5_000_000_000
-    /// Attempts at once.
+    /// Mails that are sent at once. Others wait.
     package static let attemptLimit = 8
-    /// The same by SMTP. Microsoft 365 refuses a mailbox's fourth connection.
+    /// Mails that are sent at once by SMTP. Microsoft 365 refuses a mailbox's fourth connection.
     private static let smtpAttemptLimit: Int = 3
     /// How long an answer waits for mail: the attempt, and writing down what came of it.
     static let answerNanoseconds: UInt64 = 2_500_000_000

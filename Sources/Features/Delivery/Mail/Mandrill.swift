@@ -88,7 +88,7 @@ package struct MailText: Equatable, Sendable {
 }
 
 package enum Mandrill {
-    /// Bytes of an answer that are read. A longer one is no answer.
+    /// Bytes of a response of Mandrill. A longer one counts as no response.
     package static let answerBytes = 64 * 1_024
     /// The header, and in lower case with underscores the metadata, that all attempts of one mail
     /// have in common.

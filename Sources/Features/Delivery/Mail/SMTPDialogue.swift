@@ -20,6 +20,20 @@ package enum SMTPEncryption: Sendable {
 ///
 /// libcurl sends the commands. Left alone, it skips a login that the server does not offer, and its
 /// error codes do not tell an unknown address from a temporary refusal.
+///
+/// It would also send the login in the clear if an optional STARTTLS is refused.
+///
+/// - Each recipient gets a mail of its own, because libcurl either stops at the first refused one or
+///   hides the refusal.
+/// - Daybook names the mechanisms, because libcurl prefers CRAM-MD5 and NTLM, and tries PLAIN without a
+///   password if XOAUTH2 is not offered. PLAIN has an initial response, which Exim without
+///   `server_prompts` needs.
+/// - A connection that ends after the reply to DATA counts as unanswered, because the server may have
+///   the mail.
+/// - Codes 5.1.0, 5.1.7 and 5.1.8 are retried. They blame the sender, although Postfix sends them in
+///   reply to RCPT TO.
+/// - Optional STARTTLS accepts any certificate (RFC 7435). Verifying it would stop mail to self-signed
+///   relays, and an attacker on the path can remove the offer anyway.
 package struct SMTPDialogue: Sendable {
     /// Why the connection ended before the dialogue did.
     package struct TransferError: Sendable {

@@ -6,6 +6,10 @@ import Records
 /// if another gateway keeps the lease for longer than a dead one could.
 ///
 /// A gap on either clock counts, because the monotonic one stands still while a machine is suspended.
+///
+/// Over 10 s without a leader or with full disks is an outage too. An outage that ends with a gateway's
+/// start counts from the last event, report or release of the lease, so messages say "some or all of
+/// the time".
 struct OutageWatch: Sendable {
     /// Without a leader for longer, posts have failed. An election takes less.
     static let outageNanoseconds: UInt64 = 10_000_000_000

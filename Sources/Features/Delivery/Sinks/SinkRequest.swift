@@ -11,7 +11,7 @@ package struct SinkRequest: Equatable, Sendable {
 
 /// Rows as one kind of receiver takes them, and what its answers mean. One is used for a sink again and again.
 package struct SinkEncoder: Sendable {
-    /// Events in one request.
+    /// Events in one request of a sink.
     package static let eventLimit = 500
 
     private let sink: Sink

@@ -16,10 +16,16 @@ package import Records
 ///
 /// A sink's position is saved in the directory once a second, so after a crash up to a second's
 /// worth of events is delivered twice.
+///
+/// - One report lists a refused event and moves the position past it, so nothing is skipped unlisted.
+/// - Idle sinks read together, after 1 ms for each further sink. Otherwise every post would cost a read
+///   for each sink.
+/// - Errors are logged in Daybook's own words, because a receiver's could quote an event that no
+///   erasure would then find.
 package struct SinkScheduler: Sendable {
-    /// From the look-up of the receiver's name to the last byte of a request.
+    /// Time for a sink's request, from the look-up of the receiver's name to the last byte sent.
     package static let sendingNanoseconds: UInt64 = 8_000_000_000
-    /// Standard Webhooks ask for 15 to 30 seconds.
+    /// Time for the response of a sink's receiver. Standard Webhooks ask for 15 to 30 seconds.
     package static let answerNanoseconds: UInt64 = 15_000_000_000
     /// How long a sink that is free waits for a gateway that has fewer, for each that this one has.
     private static let courtesyNanoseconds: UInt64 = 300_000_000

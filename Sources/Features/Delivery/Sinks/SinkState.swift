@@ -10,8 +10,8 @@ import Records
 
 /// One sink as this gateway sees it: what its attempts mean, and what the log has to be told.
 struct SinkState: Sendable {
-    /// Refusals in a row that are skipped. The next one pauses the sink: the fault is then more
-    /// likely the receiver's than the events'.
+    /// Refused events in a row that a sink skips. The next one pauses it: the fault is then more likely the
+    /// receiver's than the events'.
     static let refusalLimit: Int = 5
     /// After so long without a success developers are notified.
     static let troubleNanoseconds: UInt64 = 600_000_000_000

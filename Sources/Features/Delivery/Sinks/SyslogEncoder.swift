@@ -7,8 +7,8 @@ import Records
 ///
 /// The message is the row. It has no structured data: names in that need an enterprise number of IANA's.
 enum SyslogEncoder {
-    /// Bytes of a message: rsyslog splits those over 8,096 by default. A longer one loses its notes,
-    /// then its longest members, and says so in `notes_cut` and `members_cut`.
+    /// Bytes of a syslog message: rsyslog splits those over 8,096 by default. A longer one loses its notes,
+    /// then its longest fields, and says so in `notes_cut` and `members_cut`.
     static let messageBytes: Int = 8_000
     /// The maximum length of a host's name (RFC 5424 section 6).
     private static let hostBytes: Int = 255

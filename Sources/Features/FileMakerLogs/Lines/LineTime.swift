@@ -2,7 +2,7 @@ import Records
 
 /// The time at the start of a line, such as `2026-10-25 02:50:00.015 +0200`.
 struct LineTime {
-    /// Other years are no time. Any offset then keeps the moment within four digits.
+    /// Years that a line's time may have. Any offset then keeps the moment within four digits.
     static let years: ClosedRange<Int> = 1_970...9_998
 
     let time: Int

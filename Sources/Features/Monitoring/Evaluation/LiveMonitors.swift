@@ -32,7 +32,7 @@ struct LiveMonitors: Sendable {
         let time: EvaluationTime
     }
 
-    /// Memory of all monitors. Beyond it the largest is stopped.
+    /// Memory of all monitors. Beyond it the largest is suspended for 10 minutes.
     static let byteLimit: Int = 256 << 20
     static let memoryFault: MonitorFault = .init(
         "all monitors together have more than 256 MiB of runs, and this one has most")

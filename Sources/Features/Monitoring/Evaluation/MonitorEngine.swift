@@ -10,6 +10,13 @@ package import Records
 // - an erasure or a compaction makes it load all monitors again. They go on meanwhile
 
 /// Evaluates all monitors: a state machine that is fed the book, slices of the log and the time.
+///
+/// - A job is evaluated before and after each of its events, at their time of recording, so a gateway
+///   that reads late finds the same incidents.
+/// - Jobs hold hashes instead of names. Incidents that a reload no longer finds close as `withdrawn`.
+/// - A run that hangs with a lock makes the next ones end at once, perhaps as successes. Their
+///   `earlier_run_start` keeps it watched, and keeps its incident open after it has expired or left the
+///   history.
 package struct MonitorEngine: Sendable {
     /// One read of each kind may be under way.
     package enum Channel: Hashable, CaseIterable, Sendable { case log, history, damage }

@@ -50,7 +50,7 @@ package struct MonitorRehearsal: Sendable {
 
     private static let standardDays: Int = 30
     static let exampleLimit: Int = 10
-    /// Runs of one part. With more it covers fewer days, and the result is incomplete.
+    /// Runs of a job in a monitor's preview. With more it covers fewer days, and the result is incomplete.
     private static let runLimit: Int = 100_000
     /// Work between two questions.
     private static let workPerTurn: Int = 8 * MonitorEngine.workPerTurn

@@ -2,6 +2,9 @@ import PeerWire
 import Records
 
 /// The damaged ranges that monitors have skipped. It reads them again, to notice their repair.
+///
+/// A range excuses nothing, because nobody knows whose runs it held, but messages name the damage. It
+/// is read every 30 s, and its repair reloads all monitors.
 struct SkippedDamage: Sendable {
     /// Further ranges get no warning, and are read again only by the reload after another's repair.
     private static let rangeLimit: Int = 256

@@ -13,6 +13,9 @@ package import Records
 /// rare and stopped scripts lack. If runs look open, one pass finds those that have ended all the same.
 /// Then the last runs that announce a `next_due` are read, pinged starts that look retried, and the last
 /// results of hosts with open runs.
+///
+/// A run takes 24 bytes. Beyond `HistoryLimits` the history loses the oldest runs or whole scripts, and
+/// is marked incomplete.
 package struct HistoryReader: Sendable {
     private enum Step {
         case runs

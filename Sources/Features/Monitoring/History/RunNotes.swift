@@ -4,8 +4,9 @@ import Records
 
 /// Reads the notes of a run for people.
 package struct RunNotes {
-    /// Longer texts are cut, and end with an ellipsis.
+    /// Bytes of a run's failure in a message. A longer one is cut, and ends with an ellipsis.
     static let messageBytes: Int = 500
+    /// Bytes of a run's notes in a message. Longer ones are cut, and end with an ellipsis.
     static let excerptBytes: Int = 1_000
     /// The member with which a run announces the next one.
     static let nextDueName: String = "next_due"

@@ -122,11 +122,12 @@ extension [TrackedRun] {
 
 /// The runs of one job that decide its state.
 struct JobRuns: Sendable {
-    /// Open runs that are kept. Beyond it the second oldest goes, so that the oldest is still watched.
+    /// Open runs of a job that are watched. Beyond it the second oldest is dropped, so that the oldest is still
+    /// watched.
     static let openLimit: Int = 256
     /// Results that are kept, unless the monitor counts more failures in a row.
     static let resultLimit: Int = 64
-    /// Runs of the history. Beyond it the oldest go.
+    /// Runs on a host that a monitor learns from: the newest ones.
     private static let historyLimit: Int = 65_536
 
     /// Runs that have ended or failed.

@@ -45,6 +45,7 @@ struct ScriptJobs: Sendable {
     let mark: UInt64
     /// nil if this machine does not know it. Then no schedule is learned.
     private let zone: ZoneRules?
+    private let patternless: PatternlessRuns?
     /// It has all runs of a monitor, and is expected to run only while none of their scripts is.
     let isStandIn: Bool
     private(set) var jobs: [Job]
@@ -57,9 +58,13 @@ struct ScriptJobs: Sendable {
     private var hasLearnedWhole: Bool = false
     private var runCount: Int = 0
 
-    init(mark: UInt64, zone: ZoneRules?, runs: JobRuns, isStandIn: Bool = false) {
+    init(
+        mark: UInt64, zone: ZoneRules?, runs: JobRuns, isStandIn: Bool = false,
+        patternless: PatternlessRuns? = nil
+    ) {
         self.mark = mark
         self.zone = zone
+        self.patternless = patternless
         self.isStandIn = isStandIn
         jobs = [Job(mark: 0, runs: runs)]
     }
@@ -234,7 +239,7 @@ struct ScriptJobs: Sendable {
             plan.rule.schedule == .observed || hasSeveralHosts && plan.rule.grouping == .script
                 || plan.learnsLimits && baseline.durations?.hungAfter == nil
         {
-            baseline.schedule = JobSchedule(learnedFrom: runs, zone: zone)
+            baseline.schedule = JobSchedule(learnedFrom: runs, zone: zone, patternless: patternless)
         }
         jobs[place].baseline = baseline
     }
@@ -252,7 +257,8 @@ struct ScriptJobs: Sendable {
         guard hasLearnedWhole, plan.rule.schedule == .observed, let zone else { return }
         let pooled = zip(hosts, all).filter { !jobs[$0.0].hasExpectation }.flatMap(\.1)
         jobs[0].baseline.schedule = JobSchedule(
-            learnedFrom: pooled.sorted { $0.precedes($1) }[...], zone: zone)
+            learnedFrom: pooled.sorted { $0.precedes($1) }[...], zone: zone,
+            patternless: patternless)
     }
 
     // MARK: States

@@ -42,10 +42,10 @@ package struct ScriptAssessment: Sendable {
     /// `zone`: nil if it is unknown. `incidents`: open and dismissed ones, by the marks of scripts and hosts.
     package init(
         _ history: ScriptHistory, zone: ZoneRules?, now: Timestamp, book: MonitorBook = .init(),
-        incidents: [UInt64: [Incident]] = [:]
+        incidents: [UInt64: [Incident]] = [:], patternless: PatternlessRuns? = nil
     ) {
         self.history = history
-        script = Self.jobs(of: history, zone: zone, now: now)
+        script = Self.jobs(of: history, zone: zone, now: now, patternless: patternless)
         let criteria = JobCriteria(plan: .allScripts, watch: WatchTimes(), now: now, book: book)
         for place in script.jobs.indices.reversed() {
             _ = script.update(place, needsFreshBaseline: true, criteria)
@@ -62,7 +62,9 @@ package struct ScriptAssessment: Sendable {
         for incident in incidents[script.mark] ?? [] { add(incident, host: nil, criteria) }
     }
 
-    private static func jobs(of history: ScriptHistory, zone: ZoneRules?, now: Timestamp)
+    private static func jobs(
+        of history: ScriptHistory, zone: ZoneRules?, now: Timestamp, patternless: PatternlessRuns?
+    )
         -> ScriptJobs
     {
         let (mark, end) = (history.key.mark(), now.advanced(byMicroseconds: ScriptJobs.clockSkew))
@@ -78,7 +80,8 @@ package struct ScriptAssessment: Sendable {
             sum + host.runs.reversed().prefix { !$0.hasSucceeded }.count(where: \.isFailed)
         }
         var script = ScriptJobs(
-            mark: mark, zone: zone, runs: JobRuns(keepsHistory: true, failures: streak))
+            mark: mark, zone: zone, runs: JobRuns(keepsHistory: true, failures: streak),
+            patternless: patternless)
         let promisesEnd = EndingWriter.hasWritten(history.key)
         script.load(hosts) { offset, run in
             TrackedRun(

@@ -2,6 +2,9 @@ import PeerWire
 import Records
 
 /// How long runs take, and after how long an open one hangs.
+///
+/// The limit is 3 times the p95 duration of 35 days, at least 10 minutes more than it, and at least
+/// 1.25 times the third-longest run (the 99.5th percentile from 800 runs on).
 struct UsualDurations {
     /// Finished runs below which no limit is learned.
     static let leastRuns: Int = 5

@@ -8,11 +8,17 @@ extension JobSchedule {
 
     /// Learns a schedule from runs in ascending order: the one that they keep or once kept, their
     /// rhythm, or the last resort. It depends on the runs and the zone only, not on the present time.
-    init?(learnedFrom runs: ArraySlice<CountedRun>, zone: ZoneRules) {
+    init?(
+        learnedFrom runs: ArraySlice<CountedRun>, zone: ZoneRules,
+        patternless: PatternlessRuns? = nil
+    ) {
         guard let times = RunTimes(runs) else { return nil }
-        if let schedule = ObservedSchedule(runs, zone: zone)
-            ?? FormerSchedule(times, zone: zone)?.ifStillKept
-        {
+        func search() -> ObservedSchedule? {
+            ObservedSchedule(runs, zone: zone) ?? FormerSchedule(times, zone: zone)?.ifStillKept
+        }
+        if let schedule = patternless.map({
+            $0.schedule(of: times.runs, zone: zone, search: search)
+        }) ?? search() {
             self.init(.observed(schedule))
             learnedGrace = max(UsualDelay.grace(for: runs, under: self), Self.leastLearnedGrace)
         } else if let loose = LooseSchedule(rhythmOf: times)

@@ -3,6 +3,13 @@ import Records
 import Times
 
 /// Expects a job's next run within some time after its last one.
+///
+/// A rhythm compares only gaps, so it needs no zone. Its usual gap is the upper quartile, or the
+/// third-longest for a frequent job, so regular skips delay its alarm.
+///
+/// The last resort reads the whole history, in which a pause counts as a week at most. So it sees the
+/// runs before an outage, and two pauses of a month-end job. A factor near 3 gives scripts with random
+/// gaps about a tenth of the false alarms of a factor of 2.
 struct LooseSchedule: Sendable {
     /// A longer pause is a season, as between two month ends, and not an outage.
     static let longestOutage: Int = 2 * Seconds.week

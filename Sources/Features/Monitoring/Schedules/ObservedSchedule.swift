@@ -6,7 +6,23 @@ package import Times
 // - it depends on the runs and the zone only, not on the present time
 // - where the runs allow two readings, the later due time counts
 
-/// The schedule that the runs of a script on one host have kept. docs/internals/monitors.md has the reasons.
+/// The schedule that the runs of a script on one host have kept.
+///
+/// It tries weekly, interval and monthly patterns on the 35 days before the last run (22 days beyond
+/// 1,000 runs), and on at least 40 runs.
+///
+/// - The later due time counts, because a false alarm is worse than a late one.
+/// - Loose jitter needs more runs and fewer misses, because a person's habit looks the same.
+/// - If nothing fits, shorter stretches are tried for a changed schedule. They must be nearly perfect
+///   and unlike the runs before them, or a script that often skips its time would pass after a good
+///   week.
+/// - Frequent runs that resume after 20 nearly silent days get no pattern, because month-end jobs look
+///   like that. The pause is an outage instead if the job ran for over 16 days before or after it, or
+///   if it is the only one and over 100 days long.
+///
+/// The thresholds were tuned on `GeneratedScript`, which leaves out what no history can tell, such as a
+/// changed schedule's first miss. test_detection.py checks them with a separate generator. That check
+/// is not independent for random delays and mixed durations, whose rules are fitted to it.
 package struct ObservedSchedule: Equatable, Sendable {
     /// If all runs fit no pattern, the schedule may have changed: those of the last so many days are
     /// tried, and the last so many runs.

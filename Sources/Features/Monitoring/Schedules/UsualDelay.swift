@@ -2,6 +2,9 @@ import PeerWire
 import Records
 
 /// How late a job's scheduler starts it when it is busy.
+///
+/// It lengthens the grace from the last 512 runs, and forgets delays that their latest quarter no
+/// longer shows. It moves no due time.
 enum UsualDelay {
     /// The latest runs that are read: three weeks of an hourly job.
     static let runLimit: Int = 512

@@ -149,9 +149,9 @@ package struct ClientCheck: Sendable {
     private func limitation(_ route: Route, open: [UInt64]) -> String? {
         guard let sharedName else {
             return
-                "the hosts have no shared name; "
+                "the cluster has no DNS name; "
                 + (joinsByList ? "DAYBOOK_SHARED_NAME" : "`daybook host invite --name NAME`")
-                + " on each sets one"
+                + " on each host sets one"
         }
         return switch route {
         case .proxy: "\(sharedName) does not lead straight to the hosts, as with a proxy"

@@ -5,7 +5,7 @@ package import Records
 struct ClientFindings {
     private let examination: ClusterExamination
     private let clients: ClientsView
-    private var name: String { clients.sharedName ?? "the shared name" }
+    private var name: String { clients.sharedName ?? "the cluster's DNS name" }
     private var installation: Installation { examination.installation }
 
     init?(_ examination: ClusterExamination) {
@@ -67,10 +67,10 @@ struct ClientFindings {
             problem =
                 "Clients of \(name) refuse \(label): its certificate has run out or is not yet valid."
         case .otherAuthority:
-            let usual = source?.authority.map { "\"\($0)\"" } ?? "another host's authority"
+            let usual = source?.authority.map { "\"\($0)\"" } ?? "another host's CA"
             problem =
                 "Clients of \(name) that trust only \(usual) refuse \(label): its certificate is from "
-                + "another authority, \"\(host.authority ?? "")\"."
+                + "another certificate authority, \"\(host.authority ?? "")\"."
             meaning +=
                 " If all clients trust both authorities, append the missing one to "
                 + "\(installation.dataDirectory)/tls/ca.pem on each host instead."
@@ -91,7 +91,7 @@ struct ClientFindings {
         if let copy = copy(to: host) { return (effect + copy.text, copy.step) }
         if host.state == .otherAuthority {
             return (
-                effect + "Give all hosts certificates of one authority, each with its whole chain: "
+                effect + "Give all hosts certificates of one CA, each with its whole chain: "
                     + "see \(Installation.guides)/tls.md.", installation.restart(.gateway)
             )
         }
@@ -99,7 +99,7 @@ struct ClientFindings {
             guard host.setup?.sharedName != name else {
                 let directory = ShellWord.quoted("\(installation.dataDirectory)/tls")
                 return (
-                    effect + "Its authority does not permit the name. After the command, give all "
+                    effect + "Its CA does not permit the name. After the command, give all "
                         + "clients the output of `daybook tls show-ca`.",
                     .init(command: "daybook tls renew --dir \(directory) --permit \(name)")
                 )
@@ -160,7 +160,7 @@ struct ClientFindings {
         commands.append(installation.systemctl(hasFiles ? "reload" : "restart", .gateway).command)
         return (
             "The command installs the certificate of \(label(source.node)). First make sure that all "
-                + "clients trust its authority, and that it has each name that they use for this host. Do "
+                + "clients trust its CA, and that it has each name that they use for this host. Do "
                 + "one host at a time.",
             .init(command: commands.joined(separator: " && "))
         )
@@ -191,7 +191,7 @@ extension ClusterView {
         guard clients.unchecked == nil,
             !clients.hosts.contains(where: { $0.node != lost && $0.state == .usable })
         else { return [] }
-        return ["The shared name leads to no other host that runs."]
+        return ["The cluster's DNS name leads to no other host that runs."]
     }
 
     /// The part of the check of clients that could not be made, as a phrase.

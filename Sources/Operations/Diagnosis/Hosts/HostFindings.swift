@@ -87,7 +87,7 @@ extension ClusterExamination {
             case .removed:
                 (
                     "It serves no clients and sends nothing, until `daybook member add` names it again. "
-                        + "Take its address out of the shared name. It still has the events and the "
+                        + "Take its address out of the cluster's DNS name. It still has the events and the "
                         + "cluster's keys, so stop and wipe it.", stop
                 )
             case .copy:

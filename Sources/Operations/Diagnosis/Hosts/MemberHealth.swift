@@ -29,5 +29,5 @@ extension ClusterView {
     }
 
     package static let foundingPhrase: String =
-        "a new cluster takes no events until three hosts vote"
+        "a new cluster accepts no events until three hosts vote"
 }

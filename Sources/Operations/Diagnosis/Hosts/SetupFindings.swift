@@ -26,7 +26,7 @@ package enum SetupFindings {
                 + "empty the volume, check its mount. For 24 hours, another empty volume waits for "
                 + "`daybook member delete`. The old volume's token is revoked. The log of the leader's "
                 + "host names the tokens that were made with it, which still work. "
-                + "This finding ends after an hour.",
+                + "This is reported for an hour.",
             command: "")
     }
 

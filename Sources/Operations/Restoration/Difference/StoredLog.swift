@@ -20,8 +20,10 @@ package struct StoredLog<Source: Disk> {
         log.loss.lostState != nil || log.loss.mayIncludeCommands || log.source.firstFailure != nil
     }
 
-    package init(on disk: Source, isNode: Bool = true) throws(RestorationFailure) {
-        log = try ClosedLog(on: disk, isNode: isNode)
+    package init(on disk: Source, isNode: Bool = true, deferring deferred: Set<String> = [])
+        throws(RestorationFailure)
+    {
+        log = try ClosedLog(on: disk, isNode: isNode, deferring: deferred)
         self.disk = disk
     }
 

@@ -31,7 +31,7 @@ package struct TailPiece: Sendable {
     }
 
     private static let format: UInt64 = 1
-    /// Bytes of the longest piece that is read. The writer ends a piece far below it.
+    /// Bytes of the longest piece of `backup --follow` that is read. A longer one counts as damaged.
     package static let byteLimit: Int = 64 << 20
 
     package let name: PieceName

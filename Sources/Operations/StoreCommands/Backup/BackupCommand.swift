@@ -18,6 +18,37 @@ package enum BackupCommand {
                 stores only what is new. Needs an administrator's token. `daybook restore` brings a
                 backup back. `daybook backup list` prints the last backup of each destination, or all
                 backups of the one that you name.
+
+                --deadline covers the upload too. At the deadline, SIGTERM, SIGINT or SIGHUP, the
+                command records the failure, sends the upload SIGTERM, and ends within 25 seconds. On a
+                frozen disk the kernel keeps the process until the disk thaws. Bad values of flags are
+                recorded as failures too, unless standard error is a terminal.
+
+                --pipe needs bash and tar. It fails if tar or COMMAND fails, or COMMAND leaves data
+                unread. The copy is not read back. `daybook restore` and `daybook verify` accept that
+                tar.
+
+                Exit codes:
+                  1  DESTINATION is a backup of another cluster or history, or no node's events agree
+                     with the checkpoints. With list: a backup has lost its marker or record
+                  2  DESTINATION is refused
+                  3  segments were rewritten five times in a row with nothing copied, or no checkpoint
+                     covered an expiry in time
+                  4  DESTINATION holds something else, its disk is full or not mounted, the upload
+                     failed, or the deadline passed
+
+                Fields of --json include:
+                  uploaded           after --pipe
+                  series             the series of a dated backup
+                  nodes_refused      nodes that were skipped
+                  backups_held_back  old backups that stay after a jump of the clock
+                  needs_target_key   whether a restore needs that key
+                For a bucket there are objects_uploaded, bytes_uploaded, objects_kept,
+                objects_read_back, and the keys in objects_damaged. segments_copied then counts what
+                came from the cluster.
+
+                `backup list DESTINATION` needs no server. With --json it prints a line for each backup,
+                with path, backup, cluster_id, series, created_at and next_sequence.
                 """,
             flags: Flag.connection + [
                 Flag.wait,

@@ -84,7 +84,7 @@ struct BackupRoom {
         let events = Double(archive.nextSequence.value) - Double(known?.nextSequence.value ?? 0)
         let fixed = Self.smallFileBytes + Self.bytes(in: base) { $0.hasSuffix(".state") }
         func need(compressedBy ratio: Double) -> UInt64 {
-            // One segment at a time is there uncompressed.
+            // One segment at a time may be there uncompressed, as when its copy is resumed.
             let segments = min(plain, plain * ratio + (missing.max() ?? 0))
             // Expired events take room neither in the segments nor in the tree.
             let tree = min(max(events, 0) * Self.treeBytesPerEvent, segments)

@@ -7,6 +7,16 @@ import SegmentInspection
 import SegmentLog
 
 /// One run of `daybook backup`.
+///
+/// The copy runs on a second thread. The first one touches no file, so it can record a failure while a
+/// disk hangs. A gateway handles one request of a connection at a time, so the command adds connections
+/// until responses slow down.
+///
+/// Rejected:
+/// - Copying the tail with a commit index: the state behind it would have to be computed from all
+///   revisions.
+/// - Copying a node's directory: the copy would include identity and vote.
+/// - Copying from the nodes' port: operators may not reach it, and `daybook serve` may have none.
 struct BackupRun {
     struct Result {
         var marker: BackupMarker

@@ -6,6 +6,9 @@ import SegmentLog
 /// The dated backups of one cluster in a directory. Each restore begins the next series.
 ///
 /// Series are ordered by number, because a restored log can be shorter and clocks can be wrong.
+///
+/// Two clusters are related if their first segments name the same cluster, which restores preserve.
+/// Only related backups count for `--keep`, and a new series links the segments whose digests agree.
 struct BackupSeries: Equatable, Sendable {
     /// Days for which a new series keeps the last backup of each earlier one, whatever `--keep` says.
     /// It may have events that the restore left out.

@@ -37,7 +37,7 @@ struct BackupSource {
     private static let checkpointSeconds: UInt64 = 60
     /// Requests for a checkpoint, half a second apart, after which the user is told of the wait.
     private static let silentAttempts: Int = 6
-    /// Bytes of the longest piece that is taken: a state table grows with what was erased.
+    /// Bytes of the largest file that a backup accepts: a snapshot (state table) grows with what was erased.
     static let pieceLimit = 1 << 30
 
     let client: HTTPClient
@@ -232,10 +232,12 @@ struct BackupSource {
 
     /// One attempt. More only while a rate limit refuses it, and once if the node cannot read it.
     func piece(_ query: String, mayRetry: Bool = true) throws(Failure) -> [UInt8] {
+        let request = HTTPRequest(
+            target: "/v1/cluster/files?\(query)", headers: [("Prefer", "zstd-frame")])
         do {
             return try repeating {
                 do {
-                    return try send(HTTPRequest(target: "/v1/cluster/files?\(query)"))
+                    return try send(request)
                 } catch let refusal as Refused where refusal.isTransient && refusal.status != 429 {
                     throw Failure.lost(refusal.failure)
                 } catch let failure as HTTPFailure {

@@ -267,7 +267,8 @@ final class BackupTarget {
 
 /// One backup at a time into a directory.
 final class DirectoryLock {
-    /// The wait for another run, which is as long as a nightly backup may take. Then this one fails.
+    /// The wait for another backup into the same directory, which is as long as a nightly one may take. Then
+    /// this one fails.
     private static let waitHours: Int = 6
 
     private let lock: FileLock

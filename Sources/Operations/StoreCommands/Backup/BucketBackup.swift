@@ -27,7 +27,7 @@ package struct BucketBackup: Equatable, Sendable {
         }
     }
 
-    /// Bytes of a record, enough for a million files. A longer one counts as damaged.
+    /// Bytes of a backup's record in a bucket, enough for a million files. A longer one counts as damaged.
     static let limit: Int = 256 << 20
 
     package let name: String

@@ -3,6 +3,10 @@ import Linux
 import Records
 import SegmentLog
 
+// A backup for a bucket is made in a temporary directory that has only the last backup's manifest and
+// checkpoint, so the checks are the same. It copies every segment from the cluster, because the audit
+// of removals and the tree read old ones.
+
 extension BackupRun {
     /// Makes and checks a backup in a temporary directory, uploads it, and prunes the bucket.
     func upload(to url: String, _ given: Keeping?, readsAll: Bool) throws -> Result {

@@ -49,6 +49,22 @@ struct SignedNote {
 }
 
 /// Compares the events in a directory with its own tree, checkpoint and removal records.
+///
+/// Digests do not protect a backup from a node's writer, who can recompute them. So the leaves are
+/// folded into a Merkle root, which is compared with the backup's tree, the backup's checkpoint and the
+/// cluster's. An intact segment is never replaced by one of the same name, because a forged erasure
+/// keeps its leaf.
+///
+/// Expired events replace the backup's only with this proof:
+/// - The SEALs at which both archives end a segment are equal. Inside a merged segment, only term and
+///   sequence can be compared.
+/// - Leaves and subtrees lead to the cluster's checkpoint, and to the root of the backup's tree. If
+///   that tree ends inside a subtree, the root at the subtree's start is compared.
+/// - A removal record has the segment's `expired` digest, and a checkpoint covers that record.
+///
+/// A backup sends its anchors before the SEAL, or their entries would give every later run a segment to
+/// copy. `verify` also demands that no pruned run is newer than the latest time bound of all removal
+/// records, because digests are cumulative, and a later expiry can have a longer period.
 struct EventValidation {
     /// Files that contradict the tree, the checkpoint or the records.
     private(set) var reports: [FileReport] = []

@@ -8,6 +8,7 @@ import SegmentLog
 /// Which dated backups stay: `7` for the newest seven and the last of each of seven days, or `30d`
 /// for all of the last 30 days.
 enum Keeping: Equatable, Sendable {
+    /// The largest number for `backup --keep`.
     static let limit = 10_000
     private static let standardCount: Int = 14
     case newest(Int)

@@ -23,7 +23,8 @@ struct LastFailure {
         guard let bytes, let json = try? JSONAnswer(bytes) else {
             time = "an unknown time"
             reason =
-                bytes == [] ? "the disk had no room even for the reason" : "\(path) is not readable"
+                bytes == []
+                ? "the disk had no free space even for the reason" : "\(path) is not readable"
             return
         }
         time = json.text("time", json.document.root)

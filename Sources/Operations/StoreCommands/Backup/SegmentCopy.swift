@@ -1,5 +1,6 @@
 import Bytes
 import CommandLine
+import Compression
 import Crypto
 import Linux
 import Records
@@ -7,6 +8,9 @@ import SegmentLog
 
 /// Copies segments from one node into a backup's fetched files. It goes on where an earlier attempt
 /// was cut short, also one from another node: what agrees with this node's digests is kept.
+///
+/// A chunk comes as a zstd frame, or uncompressed, which its length shows. The frames of a whole
+/// segment are held in memory, and become its compressed file as they are.
 struct SegmentCopy {
     /// Chunks that are written at once.
     private static let writtenChunks: Int = 64
@@ -25,11 +29,13 @@ struct SegmentCopy {
     /// Whether each file is compressed as soon as it is whole.
     private let compresses: Bool
     private let hash: SHA256 = .init()
+    private let zstd: Zstandard = .init()
     private let queue: PieceQueue
     private var expected: ArraySlice<Expected> = []
     private var outstandingBytes: Int = 0
-    /// Valid chunks of one file, in order, that are not written yet.
-    private var unwritten: (file: String, offset: Int, chunks: [[UInt8]]) = ("", 0, [])
+    /// Valid chunks of one file that are not written yet, in order and as they came.
+    private var unwritten: [(bytes: [UInt8], range: Range<Int>)] = []
+    private var unwrittenFile: String = ""
     /// Whether a valid chunk has come.
     private(set) var hasAdvanced: Bool = false
 
@@ -82,26 +88,40 @@ struct SegmentCopy {
             return have == digests.chunks.count ? segment.byteCount : have * ChunkDigests.chunkBytes
         case .chunk(let number, let segment, let digests):
             let range: Range<Int> = digests.range(of: number)
-            guard bytes.count == range.count,
-                ChunkDigests.digest(bytes.span, in: 0..<bytes.count, hash) == digests.chunks[number]
+            guard let chunk = uncompressed(bytes, range),
+                ChunkDigests.digest(chunk.span, in: 0..<chunk.count, hash) == digests.chunks[number]
             else {
                 let text: String =
                     "\(segment.file) from node \(node.id) does not match the digest in its manifest"
                 throw BackupSource.Failure.failed(CommandFailure(.refused, text))
             }
             hasAdvanced = true
-            if unwritten.chunks.isEmpty {
-                unwritten = (FetchedFiles.name(of: segment), range.lowerBound, [])
+            unwrittenFile = FetchedFiles.name(of: segment)
+            unwritten.append((bytes, range))
+            let keepsFrames: Bool =
+                compresses && bytes.count != range.count && unwritten.count == number + 1
+            if number == digests.chunks.count - 1 {
+                try finish(segment, keepsFrames: keepsFrames)
+            } else if !keepsFrames, unwritten.count >= Self.writtenChunks {
+                try write()
             }
-            unwritten.chunks.append(bytes)
-            let isLast: Bool = number == digests.chunks.count - 1
-            if isLast || unwritten.chunks.count == Self.writtenChunks { try write() }
-            if isLast, compresses {
-                _ = try SegmentCompression(of: segment, in: unwritten.file, on: disk)
-                    .run(isNode: false)
-            }
-            return bytes.count
+            return range.count
         }
+    }
+
+    private func uncompressed(_ bytes: [UInt8], _ range: Range<Int>) -> [UInt8]? {
+        bytes.count == range.count ? bytes : zstd.decompress(bytes, byteCount: range.count)
+    }
+
+    /// `keepsFrames`: `unwritten` has all chunks of the segment.
+    private mutating func finish(_ segment: SegmentDescriptor, keepsFrames: Bool) throws(DiskError)
+    {
+        let compression = SegmentCompression(of: segment, in: unwrittenFile, on: disk)
+        if keepsFrames, try compression.copyFrames(isNode: false, { unwritten[$0].bytes }) {
+            return unwritten = []
+        }
+        try write()
+        if compresses { _ = try compression.run(isNode: false) }
     }
 
     /// Makes the segment's file, or cuts it after its last good chunk. Returns how many it has.
@@ -124,9 +144,13 @@ struct SegmentCopy {
         return have
     }
 
+    /// Writes the chunks uncompressed, which is the form that a later attempt can continue.
     private mutating func write() throws(DiskError) {
-        guard !unwritten.chunks.isEmpty else { return }
-        try disk.write(unwritten.chunks, to: unwritten.file, at: unwritten.offset)
-        unwritten.chunks = []
+        for start in stride(from: 0, to: unwritten.count, by: Self.writtenChunks) {
+            let chunks: [[UInt8]] = unwritten[start...].prefix(Self.writtenChunks)
+                .compactMap { uncompressed($0.bytes, $0.range) }
+            try disk.write(chunks, to: unwrittenFile, at: unwritten[start].range.lowerBound)
+        }
+        unwritten = []
     }
 }

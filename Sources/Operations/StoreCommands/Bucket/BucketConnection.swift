@@ -150,7 +150,7 @@ final class BucketConnection {
             let isLasting = [.untrustedCertificate, .wrongCertificateName, .notTLS]
                 .contains(error.kind)
             let remedy =
-                error.kind == .untrustedCertificate ? "; name its authority in AWS_CA_BUNDLE" : ""
+                error.kind == .untrustedCertificate ? "; name its CA in AWS_CA_BUNDLE" : ""
             throw failure(isLasting ? .refused : .notReady, request, error.description + remedy)
         }
     }

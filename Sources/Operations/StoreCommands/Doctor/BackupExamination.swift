@@ -75,7 +75,7 @@ struct BackupExamination {
             room.total > 0,
             room.free < BackupRoom.smallFileBytes
         else { return [] }
-        return ["The disk of \(path) is full, so it has no room for another backup."]
+        return ["The disk of \(path) is full, so it has no free space for another backup."]
     }
 
     /// Whether the server's log continues the newest backup, as the next run will require.

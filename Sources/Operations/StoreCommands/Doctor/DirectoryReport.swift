@@ -44,7 +44,7 @@ enum DirectoryReport {
             " (copy-on-write: a node may not start once it is full, and snapshots keep erased events)"
         report.lookedAt = [
             "\(directory.disk.path): \(inspection.isInUse ? "a" : "no") node runs on it; file system "
-                + "\(type)\(type.isCopyOnWrite ? caveat : ""); owners, identity, keys, room, and \(depth)"
+                + "\(type)\(type.isCopyOnWrite ? caveat : ""); owners, identity, keys, free space, and \(depth)"
         ]
         if let cluster, let found = mismatch(of: directory, with: cluster, flags: flags) {
             report.findings.append(found)

@@ -136,7 +136,7 @@ struct GatewayVisit {
             "The cluster has only one administrator token, and no administrator user. If the token "
                 + "is lost, only `daybook token reset` on a server gives a new one. "
                 + (isAtLimit
-                    ? "The limit of tokens leaves no room for a second one yet."
+                    ? "The limit of tokens does not allow a second one yet."
                     : "Keep a second one elsewhere: `\(create)`.")
         ]
     }
@@ -150,7 +150,7 @@ struct GatewayVisit {
             gateways.endpoints.allSatisfy(lacksMailServer)
         else { return [] }
         return [
-            "Mail rules or monitors send mail, but none of the checked gateways has a mail server. "
+            "Alert rules or monitors send mail, but none of the checked gateways has a mail server. "
                 + "Unless another gateway has one, no alert is sent: run `daybook mail set`."
         ]
     }
@@ -225,7 +225,7 @@ struct GatewayVisit {
             return Finding(
                 name: "gateway-silent",
                 problem: "The gateway \(endpoint.url) expects TLS on this port.",
-                meaning: "Use https://, with --ca if its certificate is from a private authority.",
+                meaning: "Use https://, with --ca if its certificate is from a private CA.",
                 host: nil, command: "daybook doctor --to \(ShellWord.quoted(secure.url))")
         }
         if let installation {

@@ -94,8 +94,8 @@ struct StopAssessment {
         guard node.isVoter == false || view.voters.count > 2 else {
             let text =
                 view.voters.count == 1
-                ? "It is the only voter: no events are taken while it is down."
-                : "Both of the 2 voters are needed: no events are taken while one is down."
+                ? "It is the only voter: no events are accepted while it is down."
+                : "Both of the 2 voters are needed: no events are accepted while one is down."
             return (.no, Reason(name: "too-few-voters", text: text))
         }
         return nil

@@ -65,8 +65,8 @@ enum StopCheck {
                 "Warning: without node \(node) a majority remains, but clients may be unable to post. "
                     + "`daybook doctor` has the remedy."
             case .yes where assessment.remaining.count == 1:
-                "Node \(node) can be stopped: \(remaining) keeps taking events."
-            case .yes: "Node \(node) can be stopped: \(remaining) keep taking events."
+                "Node \(node) can be stopped: \(remaining) keeps accepting events."
+            case .yes: "Node \(node) can be stopped: \(remaining) keep accepting events."
             case .no: "Do not stop node \(node)."
             case .unknown: "Do not stop node \(node): the check could not be completed."
             case .noSuchNode: "There is no node \(node)."

@@ -45,24 +45,24 @@ struct TLSRemedy {
                 "daybook doctor --to \(ShellWord.quoted("http://" + endpoint.authority + endpoint.path))"
         } else if !issuers.isEmpty, isTrustedBySystem() {
             advice =
-                "Its certificate is from an authority that the system trusts, but --ca replaces "
-                + "the system's authorities. Leave out --ca and DAYBOOK_CA, also in "
+                "Its certificate is from a certificate authority that the system trusts, but --ca replaces "
+                + "the system's CAs. Leave out --ca and DAYBOOK_CA, also in "
                 + "backup.conf and saved logins."
             command = "DAYBOOK_CA= daybook doctor --to \(url)"
         } else if issuers.contains(where: { $0.hasPrefix("daybook web authority ") }) {
             advice =
-                "Its certificate is from a cluster's own authority. Copy /var/lib/daybook/tls/ca.pem "
+                "Its certificate is from a cluster's own certificate authority. Copy /var/lib/daybook/tls/ca.pem "
                 + "from one of its hosts, where `daybook tls show-ca` prints it, and name it with --ca."
             command = "daybook doctor --to \(url) --ca ca.pem"
         } else if issuers.contains(where: { $0.hasPrefix("daybook ") }) {
             advice =
-                "Its certificate is from a cluster's own authority. Name that cluster's ca.pem "
+                "Its certificate is from a cluster's own certificate authority. Name that cluster's ca.pem "
                 + "with --ca."
             command = "daybook doctor --to \(url) --ca setup/ca.pem"
         } else if !issuers.isEmpty {
             advice =
-                "If that issuer is an intermediate authority, the gateway's --tls-certificate "
-                + "lacks the chain: use fullchain.pem. If it is a private authority, name its "
+                "If that issuer is an intermediate certificate authority, the gateway's --tls-certificate "
+                + "lacks the chain: use fullchain.pem. If it is a private CA, name its "
                 + "certificate with --ca. The command shows the chain that the gateway sends."
             command = inspect
         } else {

@@ -43,7 +43,7 @@ struct PieceWriter {
         var isFull: Bool { bytes.count >= PieceWriter.pieceBytes }
     }
 
-    /// A piece ends with the response that takes it beyond this size, and the next one follows at once.
+    /// Bytes after which `backup --follow` ends a piece. The next one follows at once.
     private static let pieceBytes: Int = 8 << 20
     /// How long a piece waits for the signed checkpoint. Without it, a later piece has one.
     private static let checkpointSeconds: UInt64 = 2

@@ -163,7 +163,7 @@ struct DamageAdvice {
         return StoreProblem(
             .failure, describe(reports),
             meaning:
-                "Do not stop Daybook: it cannot start without a state table. A backup makes it "
+                "Do not stop Daybook: it cannot start without a snapshot. A backup makes it "
                 + "write a new one. BACKUP stands for a new directory.",
             command: "daybook backup BACKUP")
     }
@@ -286,7 +286,7 @@ struct DamageAdvice {
             return (
                 (isEdited ? "Its checksums are valid, so it may have been edited. " : "")
                     + "Stop Daybook, and restore your newest backup, with its path in place of "
-                    + "BACKUP. The present files are set aside.",
+                    + "BACKUP. The present files are moved aside.",
                 Self.replacement(of: root, from: "BACKUP")
             )
         }
@@ -326,7 +326,7 @@ struct DamageAdvice {
         }
         meaning +=
             " stop Daybook, copy the readable events to a new log, and start it. The present files "
-            + "are set aside, and the new log has a new signing key."
+            + "are moved aside, and the new log has a new signing key."
         if directory.serveRoot == nil, let member {
             meaning += " The node then needs --data \(root)/node, and gateways \(root)/genesis."
             command += " --members \(ShellWord.quoted("1=\(member.address)"))"

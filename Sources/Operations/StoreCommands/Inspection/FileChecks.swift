@@ -14,6 +14,8 @@ struct FileChecks {
     private var progress: ScanProgress
     private(set) var damaged: [FileReport] = []
     private(set) var fileCount: Int = 0
+    /// The reports of archived segments that have their digests, by name.
+    private(set) var intact: [String: FileReport]
     /// nil unless every event was read.
     private(set) var validation: EventValidation?
     /// The result of recovery, as a start would get it; nil for a backup, and beside a running node.
@@ -21,13 +23,15 @@ struct FileChecks {
 
     var speed: String { progress.speed() }
 
-    init(_ directory: StoreDirectory, byteCount: Int) {
+    init(_ directory: StoreDirectory, byteCount: Int, intact: [String: FileReport]) {
+        self.intact = intact
         self.directory = directory
         progress = ScanProgress("verifying", total: byteCount)
     }
 
     mutating func run(
-        isFull: Bool, isInUse: Bool, trusted: TreeRoot?, report: (FileReport) -> Void
+        isFull: Bool, checksEvents: Bool, isInUse: Bool, trusted: TreeRoot?,
+        report: (FileReport) -> Void
     ) throws(DiskError) {
         let place: StoredFile.Place = directory.isBackup ? .backup : .node
         let due = StoredFile.allCases.filter { $0.belongs(in: place) }.map(\.check)
@@ -35,7 +39,7 @@ struct FileChecks {
         for check in StoredFile.Check.allCases where due.contains(check) {
             switch check {
             case .log: reports += try logReports(isFull: isFull)
-            case .tree: if isFull { reports += try TreeCheck.treeReports(on: directory.disk) }
+            case .tree: if checksEvents { reports += try TreeCheck.treeReports(on: directory.disk) }
             case .backup: reports += try markerReports() + TreeCheck.noteReports(on: directory.disk)
             case .keys: break
             }
@@ -43,7 +47,7 @@ struct FileChecks {
         fileCount = reports.count
         damaged = reports.filter { !$0.damage.isEmpty }
         var further = directory.isBackup || isInUse ? [] : try recoveryReports()
-        if isFull {
+        if checksEvents {
             let events = try EventValidation(
                 directory.disk, isNode: !directory.isBackup, trusted: trusted)
             further += events.reports + [events.audit.unreadable?.report].compactMap(\.self)
@@ -64,7 +68,9 @@ struct FileChecks {
     private mutating func logReports(isFull: Bool) throws(DiskError) -> [FileReport] {
         defer { progress.clear() }
         var reports: [FileReport] = []
-        var verification = Verification(disk: directory.disk, isNode: !directory.isBackup)
+        var verification = Verification(
+            disk: directory.disk, isNode: !directory.isBackup, intact: intact)
+        defer { intact = verification.intact }
         if isFull {
             try verification.run(progress: { progress.add($0) }, report: { reports.append($0) })
         } else {

@@ -24,7 +24,7 @@ struct HostChecks {
         {
             for name in try StoreDirectory.names(in: folder)
             where ![StoredFile.nodeFolder, StoredFile.tlsFolder].contains(name)
-                && !BackupFiles.isSystemFile(name)
+                && !StoredFile.markNames.contains(name) && !BackupFiles.isSystemFile(name)
             {
                 let path = "\(folder)/\(name)"
                 switch StoredFile(named: name) {

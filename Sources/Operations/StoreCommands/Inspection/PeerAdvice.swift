@@ -53,7 +53,7 @@ struct PeerAdvice {
         ]
         return (
             "Never copy this node's own files from another node. Stop it, and let it join its cluster "
-                + "again with its present files set aside. Then start it, and run `daybook member "
+                + "again with its present files moved aside. Then start it, and run `daybook member "
                 + "promote \(id)`."
                 + (address == nil ? " `daybook member list` shows its ID and HOST:PORT." : "")
                 + (genesis == nil ? " GENESIS stands for the cluster's genesis file." : "")

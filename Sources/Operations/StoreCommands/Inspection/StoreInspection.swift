@@ -18,6 +18,8 @@ package struct StoreInspection {
         /// Everything in a store of up to `quickBytes`. In a larger one: small files, the log's
         /// end, and the headers and sizes of segments, and the rest only if those show damage.
         case quick
+        /// Every byte, but no comparison of the events with the tree, and no advice on damage.
+        case files
         /// Every byte and every event.
         case full
     }
@@ -47,9 +49,10 @@ package struct StoreInspection {
     }
 
     /// `trusted`: the root of the caller's own checkpoint. `report` is shown every file that is read.
+    /// `intact`: segments that an earlier inspection found to have their digests.
     init(
         _ directory: StoreDirectory, _ depth: Depth, trusted: TreeRoot?,
-        backup: OpenedBackup? = nil,
+        backup: OpenedBackup? = nil, intact: [String: FileReport] = [:],
         report: (FileReport) -> Void
     ) throws(CommandFailure) {
         self.backup = backup
@@ -66,7 +69,7 @@ package struct StoreInspection {
         if host.isReadable {
             if !directory.isBackup { problems += KeyChecks(directory).problems }
             do throws(DiskError) {
-                try read(directory, depth, trusted: trusted, report: report)
+                try read(directory, depth, trusted: trusted, intact: intact, report: report)
             } catch { throw directory.failure(error) }
         } else {
             unchecked.append("the content of the files, which this user cannot read")
@@ -82,14 +85,16 @@ package struct StoreInspection {
 
     private mutating func read(
         _ directory: StoreDirectory, _ depth: Depth, trusted: TreeRoot?,
-        report: (FileReport) -> Void
+        intact: [String: FileReport] = [:], report: (FileReport) -> Void
     ) throws(DiskError) {
         let keys = KeyChecks(directory)
         guard depth != .start else { return }
         let byteCount = try SegmentFiles(disk: directory.disk).byteCount(on: directory.disk)
-        let isFull = depth == .full || byteCount <= Self.quickBytes
-        var files = FileChecks(directory, byteCount: byteCount)
-        try files.run(isFull: isFull, isInUse: isInUse, trusted: trusted, report: report)
+        let isFull = depth != .quick || byteCount <= Self.quickBytes
+        var files = FileChecks(directory, byteCount: byteCount, intact: intact)
+        try files.run(
+            isFull: isFull, checksEvents: isFull && depth != .files, isInUse: isInUse,
+            trusted: trusted, report: report)
         if !isFull {
             // The right remedy depends on all of the damage.
             if !files.damaged.isEmpty {
@@ -105,8 +110,11 @@ package struct StoreInspection {
             || directory.serveRoot != nil && byteCount <= Self.quickBytes
         setup =
             (readsLog
-                ? StoredSetup(readingLogOn: directory.disk, isNode: !directory.isBackup) : nil)
+                ? StoredSetup(
+                    readingLogOn: directory.disk, isNode: !directory.isBackup,
+                    intact: Set(files.intact.keys)) : nil)
             ?? StoredSetup(readingStateOn: directory.disk)
+        guard depth != .files else { return }
         problems += try DamageAdvice(directory, files, setup, isInUse: isInUse, given: backup)
             .problems()
         problems += setup.map(keys.unreadableSecrets) ?? []

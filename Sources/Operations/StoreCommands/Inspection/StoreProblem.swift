@@ -69,7 +69,7 @@ package struct StoreProblem: Equatable {
             meaning:
                 "If the folder \(path)/\(StoredFile.nodeFolder) was moved or is not mounted, bring "
                 + "it back. To start without events, use a new directory. Otherwise restore the "
-                + "newest backup or set-aside store, with its path in place of BACKUP.",
+                + "newest backup or old data directory, with its path in place of BACKUP.",
             command: DamageAdvice.replacement(of: path, from: "BACKUP"))
     }
 }

@@ -60,6 +60,8 @@ package enum StoredFile: CaseIterable, Sendable {
     package static let newClusterName: String = "new-cluster"
     /// The mark of a container or listed host that began empty, and so has no clients of plain HTTP.
     package static let httpsOnlyName: String = "https-only"
+    /// The files that matter only by being there.
+    static let markNames: [String] = [joiningName, newClusterName, httpsOnlyName]
     /// The genesis while `serve` founds a store.
     package static let newGenesisName: String = "genesis.new"
     /// The folder in which `restore --replace` builds a store.

@@ -151,7 +151,7 @@ extension OutboundStop {
         case .pauseSink(let name, _): "the sink \(name)"
         case .muteMonitor(let name): "the monitor \(name)"
         case .replaceAlertRules: "the alert rules"
-        case .limitNotify: "Daybook's own problems"
+        case .limitNotify: "Daybook's health alerts"
         case .deleteMailServer: "the mail settings"
         }
     }
@@ -166,7 +166,7 @@ extension OutboundStop {
         case .replaceAlertRules:
             "the alert rules become those of the old store. Check them with `daybook alert show`"
         case .limitNotify(let recipients):
-            "Daybook's own problems go "
+            "Daybook's health alerts go "
                 + (recipients.isEmpty
                     ? "to nobody" : "only to \(recipients.joined(separator: ", "))")
                 + ". Change that with `daybook settings notify=…`"

@@ -3,6 +3,7 @@ import CommandLine
 import Diagnosis
 package import Linux
 package import Restoration
+import SegmentLog
 
 /// The stores that may have more than a restored one: those that restores have set aside, and other backups.
 package struct OldStores {
@@ -25,6 +26,21 @@ package struct OldStores {
         try? StoredLog(on: store.disk, isNode: !store.isBackup)
     }
 
+    /// Reads a segment of `shared` only when a comparison needs it, which fails if it is damaged.
+    package static func read(_ store: StoreDirectory, deferring shared: Set<String>) -> StoredLog<
+        DirectoryDisk
+    >? {
+        (try? StoredLog(on: store.disk, isNode: !store.isBackup, deferring: shared)) ?? read(store)
+    }
+
+    /// The files of the segments that all manifests list with the same digest.
+    package static func sharedSegments(of stores: [StoreDirectory]) -> Set<String> {
+        let manifests: [Manifest?] = stores.map { Manifest(backup: $0.disk.path) }
+        let segments: [SegmentDescriptor] = manifests.first??.segments ?? []
+        return Set(
+            segments.filter { one in manifests.allSatisfy { $0?.names(one) == true } }.map(\.file))
+    }
+
     /// Compares `store` with those that are set aside in `root`, and with `backups` and `named`. `flags` end the command.
     package init(
         beside store: StoreDirectory?, in root: String, backups: [StoreDirectory],
@@ -34,7 +50,8 @@ package struct OldStores {
         let elsewhere = backups + named
         let stores = Self.list(in: root).reversed() + elsewhere
         guard !stores.isEmpty else { return }
-        let present = store.flatMap(Self.read)
+        // The restore has just checked all of its segments.
+        let present = store.flatMap { Self.read($0, deferring: Self.sharedSegments(of: [$0])) }
         var related: [(store: StoreDirectory, log: StoredLog<DirectoryDisk>)] = []
         for store in stores {
             guard let old = Self.read(store), let present else {

@@ -2,6 +2,7 @@ import Bytes
 package import CommandLine
 import Linux
 import Restoration
+import SegmentInspection
 import SegmentLog
 
 /// `daybook repair`: brings damaged files back from a backup, and says what is left.
@@ -42,12 +43,12 @@ package enum RepairCommand {
             try OpenedBackup($0, DownloadOptions(allowsDamage: true))
         }
         defer { backup?.close() }
-        var inspection = try StoreInspection(directory, .full, backup: backup)
-        let damaged = try inspection.requireFiles().damaged
+        let before = try StoreInspection(directory, .files)
+        let files = try before.requireFiles()
         var count = 0
         do {
             try BackupRepair(
-                directory, damaged: damaged, inspection.setup, given: backup?.directory.path
+                directory, damaged: files.damaged, before.setup, given: backup?.directory.path
             ).run {
                 count += 1
                 say(
@@ -55,9 +56,10 @@ package enum RepairCommand {
                 )
             }
         } catch let error as DiskError { throw directory.failure(error) }
-        if count > 0 {
-            inspection = try StoreInspection(directory, .full, backup: backup)
-        } else if inspection.fails {
+        let inspection = try StoreInspection(
+            directory, .full, trusted: nil, backup: backup, intact: files.intact
+        ) { _ in }
+        if count == 0, inspection.fails {
             say(
                 "Nothing was changed: \(backup?.name ?? "no backup at hand") has \(backup == nil ? "" : "none of ")what is missing."
             )

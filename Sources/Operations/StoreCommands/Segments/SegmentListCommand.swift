@@ -13,7 +13,20 @@ package enum SegmentListCommand {
         Command(
             words: ["segment", "list"],
             summary: "list a node's segments and how much of each is live",
-            details: "Only reads files, so it is safe while the node is running.",
+            details: """
+                Only reads files, so it is safe while the node is running.
+
+                Sizes, offsets and digests in all segment commands are those of the uncompressed bytes.
+                They need as much memory as the largest segment, and this one also 16 to 40 bytes for
+                each unique_id.
+
+                Fields of --json:
+                  superseded_bytes  records that have a later revision
+                  erased_bytes      erased records and their tombstones
+                  live_bytes        all other records
+                  bytes             these, plus headers, padding, entries without records, and the
+                                    tombstones of compacted records
+                """,
             flags: [.inspectedDirectory, .json],
             examples: [
                 "daybook segment list --data /var/lib/daybook/1",
@@ -152,7 +165,7 @@ package enum SegmentListCommand {
             ].joined(separator: ", ") + "\n"
         if superseded > 0 {
             text +=
-                "superseded bytes are counted uncompressed, and leave stubs: "
+                "superseded bytes are counted uncompressed, and leave tombstones: "
                 + "`daybook compact --dry-run` shows what a compaction would free\n"
         }
         let expired: Int = rows.reduce(0) { $0 + $1.usage.expiredEvents }

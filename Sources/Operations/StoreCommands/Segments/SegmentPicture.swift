@@ -27,7 +27,7 @@ struct SegmentPicture {
 
     var legend: String {
         "\(glyphs[0]) live  \(glyphs[1]) superseded  \(glyphs[2]) erased  "
-            + "\(glyphs[3]) headers, padding, stubs"
+            + "\(glyphs[3]) headers, padding, tombstones"
     }
 
     /// The bar of a segment of `byteCount` bytes where one of `largest` bytes has `width`

@@ -145,7 +145,7 @@ struct StoreAudit {
         guard segment.compacted.count > 0, segment.compacted.evidence == .missing else {
             return nil
         }
-        return "events were removed without a record: no compaction left these stubs"
+        return "events were removed without a record: no compaction left these tombstones"
     }
 
     // MARK: Segments

@@ -66,8 +66,8 @@ package enum CommandOutcomeResponse {
                 or: uniqueIDError(.notAllowed, "there are too many holds: \(limit)"))
         case .running:
             return fail(
-                409, "under-way", "A run of compactions is not over.",
-                or: Refusal(.notReady, "A run of compactions is under way already."))
+                409, "under-way", "A compaction is not over.",
+                or: Refusal(.notReady, "A compaction is under way already."))
         case .refused:
             let message: String =
                 switch command.command.change {
@@ -80,6 +80,7 @@ package enum CommandOutcomeResponse {
         case .objected(let objection):
             return refuse(Refusal(objection, to: command.command.change, state))
         case .none, .unknown:
+            if case .look = command.command.change { return refuse(Refusal(.notReady)) }
             return refuse(Refusal(.notReady, isOutcomeUnknown: outcome == .unknown))
         }
     }

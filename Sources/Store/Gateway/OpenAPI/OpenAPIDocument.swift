@@ -13,7 +13,7 @@ package enum OpenAPIDocument {
         + "Lengths count bytes of UTF-8. "
         + "A session acts for the application in the header `Daybook-Application`, if there is one. "
         + "Every response names its log in the header `Daybook-Log`, and a restore makes a new log. "
-        + "Later releases may add members to responses, and words to an `x-extensible-enum`."
+        + "Later releases may add fields to responses, and words to an `x-extensible-enum`."
 
     /// The document, as JSON.
     package static func json(version: String, routes: [Route]) -> [UInt8] {
@@ -49,7 +49,7 @@ package enum OpenAPIDocument {
         var schemas: JSONObject = [:]
         var names: Set<String> = []
         for (name, schema) in used.flatMap(\.components) where names.insert(name).inserted {
-            schemas.add(name, schema.json)
+            schemas.add(name, schema.json(of: [name]))
         }
         let schemes: JSONObject = [
             "bearer": JSONObject(["type": "http", "scheme": "bearer"]),
@@ -66,18 +66,23 @@ private struct Operation {
 
     private var isCompatible: Bool { route.surface == .compatible }
 
+    /// The name under which all methods of the route are described.
+    private var name: String { route.operationName(route.methods[0]) }
+    private var example: OperationExample? { OperationExample.all[route.operationName(method)] }
+
     var json: JSONObject {
         let needs = route.permission.map { "Needs `\($0.resource)/\($0.action)`." }
+        let sentences: [String?] = [needs, Descriptions.text(of: name, in: ["operations"])]
         let query = route.query + [NativeParameter.strict]
         return [
             "operationId": route.operationName(method), "summary": route.summary,
-            "description": needs,
+            "description": sentences.compactMap(\.self).joined(separator: " "),
             // Only one: generators repeat an operation for each tag, which Go does not compile.
             "tags": [route.tag],
             "x-streaming": route.options.contains(.streaming) ? true : nil,
             "x-recorded": route.isRecorded ? true : nil,
             "x-destructive": route.options.contains(.destructive) ? true : nil,
-            "security": security, "parameters": query.map(Self.parameter) + [Self.logParameter],
+            "security": security, "parameters": query.map(parameter) + [Self.logParameter],
             "requestBody": body,
             "responses": responses,
         ]
@@ -94,14 +99,15 @@ private struct Operation {
     private static let logParameter: JSONObject = [
         "name": "Daybook-Log", "in": "header",
         "description": "the log that an earlier response named; any other gives 409 `other-log`",
-        "schema": Schema.text().json,
+        "schema": Schema.text().json(),
     ]
 
-    private static func parameter(_ parameter: NativeParameter) -> JSONObject {
+    private func parameter(_ parameter: NativeParameter) -> JSONObject {
         [
             "name": "\(parameter.name)", "in": parameter.place.rawValue,
             "description": "\(parameter.summary)",
-            "required": parameter.place == .path ? true : nil, "schema": parameter.schema.json,
+            "required": parameter.place == .path ? true : nil, "schema": parameter.schema.json(),
+            "example": example?.parameters["\(parameter.name)"],
         ]
     }
 
@@ -121,7 +127,11 @@ private struct Operation {
                 ("application/x-ndjson", .text()),
             ]
         }
-        return ["required": route.body != .output, "content": Self.mediaTypes(content)]
+        let shared: [String] =
+            route.label.hasSuffix("/index") ? ["index", "compatible"] : ["compatible"]
+        let owners: [String] = [name] + (isCompatible ? shared : [])
+        let types: JSONObject = Self.mediaTypes(content, of: owners, example: example?.request)
+        return ["required": route.body != .output, "content": types]
     }
 
     /// The parameters of the body. The token may come by header, so that none has to be there.
@@ -134,10 +144,17 @@ private struct Operation {
             })
     }
 
-    private static func mediaTypes(_ content: [(mediaType: String, schema: Schema)]) -> JSONObject {
+    private static func mediaTypes(
+        _ content: [(mediaType: String, schema: Schema)], of owners: [String] = [],
+        example: OperationExample.Body?
+    ) -> JSONObject {
         var object: JSONObject = [:]
         for (mediaType, schema) in content {
-            object.add(mediaType, JSONObject(["schema": schema.json]))
+            object.add(
+                mediaType,
+                JSONObject([
+                    "schema": schema.json(of: owners), "example": example?.json(as: mediaType),
+                ]))
         }
         return object
     }
@@ -153,12 +170,17 @@ private struct Operation {
     private func response(_ code: Int) -> JSONObject {
         var described: JSONObject = [:]
         for (name, isRequired) in [("Daybook-Log", true)] + headers(code) + handlingHeaders(code) {
-            described.add(name, JSONObject(["required": isRequired, "schema": Schema.text().json]))
+            let header: JSONObject = [
+                "description": Descriptions.text(of: name, in: ["headers"]), "required": isRequired,
+                "schema": Schema.text().json(),
+            ]
+            described.add(name, header)
         }
         let hasBody = method != .head && code != 204
+        let shown: OperationExample.Body? = code == 200 ? example?.response : nil
         return [
             "description": Self.words(code), "headers": described,
-            "content": hasBody ? Self.mediaTypes(content(code)) : nil,
+            "content": hasBody ? Self.mediaTypes(content(code), example: shown) : nil,
         ]
     }
 

@@ -75,22 +75,14 @@ extension Schema {
         isRequired: [
             "upgrade": true, "survives_node_loss": false, "findings": false, "warnings": false,
             "retention_paused": false,
-        ], hiding: ["compaction", "mail"], isOpen: true)
+        ], isOpen: true)
 
     private static let node: Schema = derive(
         NodeView(),
         [
             "role": .words(["leader", "follower", "candidate", "learner", "down"]),
             "log_key_id": .hexadecimal(8),
-        ], isRequired: ["hears": false, "does_not_hear": false],
-        hiding: [
-            "protocol", "clock_ahead_ms", "reaches_elsewhere", "log_ahead_ms", "differed_from",
-            "tree_events", "signed_events", "retention", "segments", "archived_through",
-            "disk_free_bytes", "disk_total_bytes", "disk_watermark_bytes", "disk_low",
-            "bytes_per_day", "scrub_passes", "repaired_chunks", "repaired_entries",
-            "damaged_entries", "takeover", "compaction", "days_left", "member", "incarnation",
-            "disk_went_back", "lag_entries",
-        ], isOpen: true)
+        ], isRequired: ["hears": false, "does_not_hear": false], isOpen: true)
 
     /// The schema of the members that `value` codes. `schemas` and `isRequired` override it by
     /// member name. Hidden members are sent but not documented, so their object must be open.

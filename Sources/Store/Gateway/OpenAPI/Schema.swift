@@ -96,11 +96,12 @@ extension Schema.Member {
 }
 
 extension Schema {
-    var json: JSONObject {
+    /// `owners`: the names under which `Descriptions` has its members.
+    func json(of owners: [String] = []) -> JSONObject {
         if case .named(let name, _) = self { return ["$ref": "#/components/schemas/\(name)"] }
         var json: JSONObject = ["type": typeName]
         if case .nullable = self, let typeName { json = ["type": [typeName, "null"]] }
-        json += keywords
+        json += keywords(owners)
         return json
     }
 
@@ -118,7 +119,7 @@ extension Schema {
     }
 
     /// All that it says besides its type.
-    private var keywords: JSONObject {
+    private func keywords(_ owners: [String]) -> JSONObject {
         switch self {
         case .any, .flag: [:]
         case .text(let limit): ["maxLength": limit]
@@ -138,21 +139,23 @@ extension Schema {
         // openapi-generator's Python client reads NDJSON only as bytes, and openapi-python-client
         // only as a string. This spelling is bytes to the first and a string to the second.
         case .lines: ["contentMediaType": "application/octet-stream"]
-        case .nullable(let schema), .named(_, let schema): schema.keywords
-        case .array(let element): ["items": element.json]
+        case .nullable(let schema): schema.keywords(owners)
+        case .named(let name, let schema): schema.keywords([name])
+        case .array(let element): ["items": element.json(of: owners)]
         case .base64(let content):
             [
                 "contentEncoding": "base64", "contentMediaType": "application/json",
-                "contentSchema": content.json,
+                "contentSchema": content.json(of: owners),
             ]
-        case .parameters: memberKeywords(and: [:])
+        case .parameters: memberKeywords(owners, and: [:])
         case .object(let members, _) where members.isEmpty: [:]
         // `true` is the default, but without it openapi-generator's Go client refuses new members.
         case .object(_, let isOpen):
-            memberKeywords(and: ["additionalProperties": true, "x-partial": isOpen ? true : nil])
+            memberKeywords(
+                owners, and: ["additionalProperties": true, "x-partial": isOpen ? true : nil])
         // Of `anyOf`, the Swift generator makes one type that requires the members of all.
         case .either(let schemas):
-            memberKeywords(and: ["additionalProperties": true, "x-variants": schemas.map(\.json)])
+            variantKeywords(schemas, owners + schemas.compactMap(\.componentName))
         }
     }
 
@@ -165,9 +168,26 @@ extension Schema {
         ]
     }
 
-    private func memberKeywords(and more: JSONObject) -> JSONObject {
+    private var componentName: String? {
+        if case .named(let name, _) = self { name } else { nil }
+    }
+
+    private func variantKeywords(_ variants: [Schema], _ owners: [String]) -> JSONObject {
+        let described: [JSONObject] = variants.map { $0.json(of: owners) }
+        return memberKeywords(owners, and: ["additionalProperties": true, "x-variants": described])
+    }
+
+    private func memberKeywords(_ owners: [String], and more: JSONObject) -> JSONObject {
+        let members: [Member] = self.members
+        let isEnvelope: Bool = Set(members.map(\.name)).isSuperset(of: ["code", "request_id"])
+        let sources: [String] = isEnvelope ? ["Envelope"] : owners
         var properties: JSONObject = [:]
-        for member in members { properties.add(member.name, member.schema.json) }
+        for member in members {
+            let inner: [String] = owners.map { "\($0).\(member.name)" } + [".\(member.name)"]
+            var json: JSONObject = member.schema.json(of: inner)
+            json.add("description", Descriptions.text(of: member.name, in: sources))
+            properties.add(member.name, json)
+        }
         let required = members.filter(\.isRequired).map(\.name)
         var keywords: JSONObject = [
             "properties": properties.isEmpty ? nil : properties,

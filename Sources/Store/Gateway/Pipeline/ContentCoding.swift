@@ -16,7 +16,7 @@ package enum ContentCoding: Sendable {
             var refusal = Refusal(
                 .invalidContentType,
                 "The Content-Encoding \(codings.joined(separator: ", ").cut(toBytes: 64)) is not "
-                    + "taken: send the body as it is, or packed once, as gzip.")
+                    + "accepted: send the body as it is, or packed once, as gzip.")
             refusal.isAboutCoding = true
             throw refusal
         }

@@ -1,5 +1,6 @@
 import Crypto
 package import Ledger
+package import Monitoring
 package import Records
 package import Times
 
@@ -59,6 +60,8 @@ package struct GatewayState {
     package var targetSite: TargetSite = .init()
     package var mailSite: MailSite = .init()
     package var hostSecrets: HostSecrets?
+    /// Shared by all loops. Without it, reports on scripts are only slower.
+    package var patternless: PatternlessRuns?
     /// The encrypted `HostReport`; empty unless `daybook serve` runs as a member.
     package var hostReport: [UInt8] = []
 

@@ -2,7 +2,7 @@ package import HTTPWire
 
 /// `Prefer: wait=SECONDS` (RFC 7240 section 4.3): how long a client waits for an event to be signed.
 package enum PreferredWait {
-    /// A longer wait is cut to this.
+    /// The wait of `Prefer: wait`. A longer one is cut to this.
     static let longestSeconds: UInt64 = 300
 
     /// nil without such a preference. The first one counts, and one that cannot be read is ignored.

@@ -87,7 +87,7 @@ package enum Status: CaseIterable, Sendable {
         case .sessionExpired:
             "The session is older than 7 days or was not used for 72 hours. Log in again."
         case .clientRequired:
-            "The user has no client, employee or liaison record yet. Register as a client first."
+            "The user has no account type yet. Register as a client first."
         case .permissionDenied: "The token does not hold the permission that this route needs."
         case .missingParam: "A required parameter is missing."
         case .invalidParam: "A parameter is invalid."
@@ -212,7 +212,7 @@ package struct Refusal: Error, Equatable, Sendable {
         return Refusal(
             .notReady,
             "The cluster does not answer, and its disks are full or nearly full. Send it again when "
-                + "there is room: `daybook doctor` says where.", reason: .disksFull,
+                + "there is free space: `daybook doctor` says where.", reason: .disksFull,
             isOutcomeUnknown: isOutcomeUnknown)
     }
 
@@ -224,11 +224,11 @@ package struct Refusal: Error, Equatable, Sendable {
         case .full:
             self.init(
                 .notReady,
-                "The disks of the cluster are nearly full, so no events are taken. "
-                    + "Send it again when there is room.", reason: .disksFull)
+                "The disks of the cluster are nearly full, so no events are accepted. "
+                    + "Send it again when there is free space.", reason: .disksFull)
         case .overloaded:
             self.init(
-                .notReady, "More events are under way than the cluster takes. Send it again.",
+                .notReady, "More events are under way than the cluster accepts. Send it again.",
                 reason: .overloaded)
         }
     }

@@ -6,9 +6,9 @@ import Records
 /// The parameters of a request that its route does not have. Allocates nothing if there are none.
 /// Names that begin with `_`, which clients add to get past caches, do not count.
 struct UnknownParameters {
-    /// Names that are reported. Of further ones it is only said that they exist.
+    /// Unknown parameters that a response names. `*` stands for the rest.
     static let countLimit: Int = 10
-    /// Bytes of a name that are reported. A longer one is cut.
+    /// Bytes of an unknown parameter's name in a response. A longer one is cut.
     static let nameBytes: Int = 40
 
     private struct Entry {

@@ -52,7 +52,7 @@ extension Refusal {
             ? "No node leads, and the one with the newest events" : "The node that leads"
         return Refusal(
             .notReady,
-            "\(node) runs an older release, which does not know this query or these filters: "
+            "\(node) runs an older release, which does not know this query, filter or format: "
                 + "upgrade it.",
             reason: .olderRelease)
     }

@@ -45,7 +45,7 @@ package struct ReadAudit {
             guard let audited = reader.auditedRead else { return plan }
             read = audited
         case .cluster(.seal, _): break
-        case .fetch(.chunk, _), .fetch(.stateTable, _):
+        case .fetch(.chunk, _), .fetch(.frame, _), .fetch(.stateTable, _):
             if recordedBackups.covers(request.credential.id, now: request.time.now) { return plan }
         case .fetch(.entries, _):
             if recordedBackups.extend(request.credential.id, now: request.time.now) { return plan }

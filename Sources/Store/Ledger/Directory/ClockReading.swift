@@ -17,6 +17,10 @@ package import Records
 /// From rules 9 on, sessions move with the clock at steps 1 and 3, and so keep their age.
 ///
 /// Retention never uses a reading: it keeps its guard, and waits for the log's time.
+///
+/// Tokens, users and subscriptions keep the log's time too, because theirs is compared with that of
+/// entries. An event has only the log's time, so monitors take the moment at which they first read it,
+/// or for history its own end.
 package struct ClockReading: Equatable, Sendable {
     private static let settlingMicroseconds: Int = 180_000_000
     /// A reading is renewed when it is this old.

@@ -8,7 +8,7 @@ package import Records
 
 /// The destinations that follow the log, each with its writer and its position.
 package struct CopyBook: Equatable, Sendable {
-    /// Destinations. The report of a further one is refused.
+    /// Destinations that follow the log. The report of a further one is refused.
     package static let limit: Int = 32
 
     /// The oldest destination is the first.

@@ -9,6 +9,14 @@ package import Records
 // - indexes are derived from the rows, and are neither stored nor sent
 
 /// Access metadata: applications, tokens, roles, users, sessions, and which routes are deployed.
+///
+/// Nodes and gateways apply changes with the same function, so its rules are part of the peer protocol.
+/// Only the leader checks limits and scope. Applying an entry checks neither, so a release can change
+/// them without new rules.
+///
+/// A revoked token keeps its row, because `written_by_name` comes from there and the oldest token is
+/// the key of signed cursors. Every copy has these rows, so they have a limit of their own. Only a
+/// restore without `--keep-tokens` removes them, and with them the names of earlier writers.
 package struct Directory: Equatable, Sendable {
     package internal(set) var tokenTable: IndexedTable<TokenRow> = IndexedTable()
     package internal(set) var userTable: IndexedTable<UserRow> = IndexedTable()

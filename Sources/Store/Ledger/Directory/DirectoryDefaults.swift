@@ -100,10 +100,10 @@ package enum SessionRules {
 
 /// Bounds of the directory, which goes to every gateway and into state tables.
 package enum DirectoryLimits {
-    /// Tokens that are not revoked. One more is refused.
+    /// Tokens that are not revoked. Beyond it only `token reset` creates one.
     package static let activeTokens: Int = 10_000
-    /// Revoked tokens stay, because they name the writers of events. With this many, no token is
-    /// created any more; revoking is never refused.
+    /// Revoked tokens, which stay because they name the writers of events. With this many, only `token reset`
+    /// creates a token; revoking always works.
     package static let revokedTokens: Int = 100_000
     /// Users of a cluster. One more is refused.
     package static let users = 20_000
@@ -114,13 +114,14 @@ package enum DirectoryLimits {
     package static let sessionsOfUser = 100
     /// Applications of a cluster. One more is refused.
     package static let applications = 100
-    /// Hosts that speak against one setting of an application. Further ones are not told of.
+    /// Hosts that are named for contradicting an application's time zone or date order. Further ones are left
+    /// out.
     package static let doubts = 10
     /// Roles of a cluster. One more is refused.
     package static let roles = 1_000
     /// Subscriptions of a cluster. One more is refused.
     package static let subscriptions = 10_000
-    /// Those of them that gateways deliver. One more is refused.
+    /// Sinks, which also count as subscriptions. One more is refused.
     package static let sinks = 100
     /// Roles that one user is given. More is `invalid-param`.
     package static let rolesOfUser = 64

@@ -4,6 +4,9 @@ package import Records
 // Invariants:
 // - a held lease passes to another holder only after an entry has released it
 // - a change counts only for the row that it was made for, and its position only in its round
+//
+// A recreated or rewound sink inherits no position. A reset or restore of a subscription counts as
+// its creation.
 
 extension MailBook {
     package var leaseRecord: LeaseRecord {

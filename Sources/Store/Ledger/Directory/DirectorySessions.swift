@@ -2,6 +2,10 @@ package import Records
 
 // Invariant: `sessionExpiries` has each session that expires, under its `expiry(of:)`. That time also
 // depends on the user's preference and on `knowsOwners`, so the session table cannot index it.
+//
+// A user's `remember_me` lifts the limits of every session that is not stored with `false`. So from
+// rules 7 on, a login that turns it on first stores `false` in the user's other sessions, and an update
+// does so in the expired ones. The gateways' copies do not know the rules, so their frame has a mark.
 
 extension Directory {
     /// Sessions that count towards the limit at `now`. Expired ones give way to new ones.

@@ -6,6 +6,8 @@ package import Records
 // - a link moves only by the user's password, or on the order of a cluster administrator
 // - an equal subject alone proves nothing, because each issuer assigns its own
 // - one order to carry links moves each link at most once, and never an administrator's
+//
+// To move only once, a link moves only if its last sign-in is older than that order.
 
 extension Directory {
     /// Whether a sign-in of another account with the user's address may take over the user's link.

@@ -4,6 +4,11 @@ package import Records
 // - a session outlasts a change only if its user could log in the same way both before and after it
 // - a mapped role outlasts a change only if it is certain that the user's groups still give it
 // Smaller losses need no change of state, because each request derives its permissions from the user's roles.
+//
+// The leader marks a command to which these rules apply, so old entries keep their meaning. The check
+// of the state before the change ends the sessions that earlier releases only paused. A link stores the
+// claim's values that gave its roles. One from before rules 6 has none, and loses a role if any row for
+// it is removed.
 
 extension Directory {
     /// The directory once a leader with these rules has committed the change; nil if it does not fit.

@@ -7,6 +7,9 @@ package import Records
 //   through it to the user.
 // - A token that has ended is revoked, and stays so when the right returns.
 // - Applications' tokens and ping keys never administer, and so they stay.
+//
+// A command with the mark of LostAccess.swift revokes these tokens, and so do the upgrade and a
+// restore. The ledger derives the revocations, and gateways get them as ordinary changes.
 
 extension Directory {
     /// The active administrators' tokens whose user holds their permissions nowhere, or has lost one of

@@ -3,6 +3,17 @@ package import Records
 // Invariants:
 // - no two users have one identity, and an address leads to a user only as LinkTransfer.swift allows
 // - a linked user has no password, and only sessions with an `endsAt`, except for a cluster administrator
+//
+// One entry makes or links the user, replaces the mapped roles and begins the session. The leader
+// refuses it if the provider's settings, the user or the proven password changed meanwhile.
+// - A linked user who is refused still gets the entry, without a session, so a lost group counts even
+//   during a suspension.
+// - A new address that another user has is not taken over.
+// - Each session stores its end, so a longer setting revives none.
+// - Turning passwords off ends the sessions of those whom it locks out. They are told so only after the
+//   right password, because the response would otherwise reveal the administrators.
+// - The record of a sign-in expires, so what it changed is in separate `users/create` and
+//   `users/update` records, which stay.
 
 /// The result that a sign-in would have.
 package enum SignInOutcome: Equatable, Sendable {

@@ -2,6 +2,11 @@ import Bytes
 package import Records
 
 // What a clock that was set back means for credentials and monitors.
+//
+// A token stays expired once the log's time has passed its end, because a corrected clock looks the
+// same as one that is behind. The leader writes an entry within a second of each expiry, so this holds
+// for an idle log too. An expired token that was made during a standstill has its end moved back with
+// the next step of the clock.
 
 extension Directory {
     private static let doubtMicroseconds: Int = 86_400_000_000

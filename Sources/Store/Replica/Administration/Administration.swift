@@ -11,10 +11,11 @@ import SegmentLog
 
 /// The leader's queue of administrative requests: directory commands and cluster commands.
 struct Administration {
-    /// Requests that wait at once. One more is answered `none`, and its sender asks again.
+    /// Administrative commands that wait at the leader. One more is answered `none`, and the gateway retries
+    /// until its deadline.
     static let limit = 512
 
-    /// The same of estimates, which may take long.
+    /// Estimates of compactions among the commands that wait at the leader. They may take long.
     static let estimateLimit = 16
 
     struct Request {
@@ -49,6 +50,8 @@ struct Administration {
         var coverage: CoverageCheck = .init()
         /// The protocol version of the gateway.
         var version: PeerVersion = .newest
+        /// When a request for an estimate stops waiting for its page.
+        var emptyPageAt: Instant = .never
     }
 
     enum Answer {
@@ -63,6 +66,7 @@ struct Administration {
     var copyEntry: LogIndex = .zero
     var estimate: RunningEstimate?
     var estimateBasis: EstimateBasis?
+    var estimatePages: EstimatePages = .init()
     /// The measurement of the last run that was ordered here.
     var measurement: RunMeasurement?
     /// Plans that the maintainer makes and nobody waits for any more.
@@ -71,10 +75,11 @@ struct Administration {
     var isCounting: Bool = false
     var compactions = CompactionLead()
 
-    /// When a request that waits is refused.
+    /// When a request that waits is refused, or gets an empty page.
     var deadline: Instant {
         requests.reduce(Instant.never) { earliest, request in
-            if case .waits(let until) = request.stage { min(earliest, until) } else { earliest }
+            if case .waits(let until) = request.stage { return min(earliest, until) }
+            return request.ticket == nil ? min(earliest, request.emptyPageAt) : earliest
         }
     }
 
@@ -92,14 +97,23 @@ struct Administration {
         _ wish: Request.Wish, from client: ClientID, speaking version: PeerVersion = .newest,
         _ log: inout ReplicatedLog, _ turn: inout Turn
     ) {
-        let request = Request(client: client, wish: wish)
+        var request = Request(client: client, wish: wish)
         guard log.serves || wish.isForWhoHandsOver && log.consensus.transferTarget != nil,
             requests.count < Self.limit, !wish.isEstimate || estimateCount < Self.estimateLimit,
             let ticket = log.requestRead(&turn)
         else { return answer(request, with: .none, &turn) }
-        requests.append(Request(client: client, wish: wish, ticket: ticket, version: version))
+        (request.ticket, request.version) = (ticket, version)
+        if wish.isEstimate, version.resumesEstimates {
+            request.emptyPageAt = turn.now.advanced(byNanoseconds: EstimatePages.waitNanoseconds)
+        }
+        requests.append(request)
         // Behind it: where one node is the majority, the read is confirmed at once.
         log.carryOut(&turn)
+    }
+
+    /// Whether a request waits for the page of `estimate`.
+    var isEstimateAwaited: Bool {
+        requests.contains { if case .estimates = $0.stage { true } else { false } }
     }
 
     private var estimateCount: Int { requests.count { $0.wish.isEstimate } }
@@ -152,7 +166,9 @@ struct Administration {
         var place = 0
         while place < requests.count {
             var request = requests[place]
-            if let result = step(&request, olderClients: olderClients, &log, &turn) {
+            if let result = step(&request, olderClients: olderClients, &log, &turn)
+                ?? emptyPage(for: request, now: turn.now).map(Answer.cluster)
+            {
                 answer(request, with: result, &turn)
                 requests.remove(at: place)
             } else {
@@ -254,9 +270,10 @@ struct Administration {
         case .copy(let report): return begin(report, &stage, &log, &turn)
         case .members: return .members(log.memberReport(now: turn.now))
         case .change(let change): return begin(change, of: command, &stage, &log, &turn)
-        case .estimate(let order, let place, let readers):
-            return beginEstimate(
-                order, from: place, readers: readers, for: reader, &stage, log, &turn)
+        case .estimate(let order, let from, let readers):
+            let key = EstimatePages.Key(
+                order: order, author: command.author, cursor: EstimateCursor(from))
+            return beginEstimate(key, readers: readers, for: reader, &stage, log, &turn)
         case .holds(let uniqueID): return log.holds(after: uniqueID, for: reader, &turn)
         case .caseHolds:
             return .caseHolds(

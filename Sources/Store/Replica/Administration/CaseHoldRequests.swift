@@ -45,7 +45,7 @@ extension Administration {
         guard let hold = retention.cases[name] else { return .coverage(nil) }
         guard reader.covers(.hold(application: hold.scope.owner)) else {
             return .refused(
-                .notAllowed, detail: "You reach only the holds of your own application.")
+                .notAllowed, detail: "Your scope is only your own application's holds.")
         }
         guard !isCounting, log.lastReadableIndex >= retention.cases.changedAt,
             let last = log.catalogue.header(at: log.lastReadableIndex)

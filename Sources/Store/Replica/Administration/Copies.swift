@@ -11,6 +11,10 @@ import SegmentLog
 //    That entry takes the lease, and has no event, so it gives the writer nothing new to copy.
 // 4. The holder's reports renew the lease in `LeaseKeeper`, which releases it after a silent term.
 // A writer that has lost the lease may still be uploading. Destinations tolerate that.
+//
+// The position is in the log, so that it outlasts the writer and the leader. The writer cannot report
+// the age: it may be dead, and after an idle day one new event is not a day old. So each node looks up
+// the time of the first missing event, once, and sends it in its status.
 
 extension Administration {
     /// Returns nil while the report waits, or is in the log and not applied.

@@ -81,6 +81,9 @@ struct ErasureBurst {
 }
 
 /// The way to the removal of erasures: two SEALs after a fixed erasure, then steps over its inputs.
+///
+/// Under rules 4 a round is one step, needs room for all its outputs, and precedes runs. Under earlier
+/// rules it ends with each new erasure, and is tried again.
 struct ErasureRound {
     enum Step {
         case wait

@@ -11,9 +11,10 @@ import SegmentLog
 
 /// A compaction preview in progress, while the maintainer looks at the segments of one page.
 struct RunningEstimate {
-    /// A page takes no further segment this long after its first, so that it meets a request's deadline.
+    /// A page takes no further segment this long after its first, so that the reader sees progress.
     static let pageNanoseconds: UInt64 = 500_000_000
 
+    var key: EstimatePages.Key
     let rules: CompactionRules
     let storage: SettledStorage
     /// The segments after the archive, up to the entry `through`.
@@ -46,17 +47,19 @@ struct EstimateBasis {
     let order: CompactionOrder
     let time: Timestamp
     let cut: Sequence
-    let expiresAt: Instant
+    var expiresAt: Instant
 }
 
 extension Administration {
-    /// Has the segments from `place` on looked at, as many as one page takes. One estimate after the other.
+    /// Begins the page at `key`, or resumes the wait for it. The maintainer works on one page at a time.
     mutating func beginEstimate(
-        _ order: CompactionOrder, from place: UInt64, readers: [ReaderScope]?,
-        for reader: ObjectReach,
+        _ key: EstimatePages.Key, readers: [ReaderScope]?, for reader: ObjectReach,
         _ stage: inout Request.Stage, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
+        if let outcome = estimatePages.take(key, now: turn.now) { return outcome }
+        if estimate?.key == key, !isEstimateAwaited { stage = .estimates }
         guard estimate == nil else { return nil }
+        let (order, place): (CompactionOrder, UInt64) = (key.order, key.cursor.place)
         var basis = estimateBasis
         if place == 0 || basis?.order != order || turn.now >= basis?.expiresAt ?? .zero {
             basis = nil
@@ -81,7 +84,7 @@ extension Administration {
         let last: Int = max(Int(run.segmentCount) - mergedCount, 0)
         let first = min(Int(clamping: place), last)
         var running = RunningEstimate(
-            rules: rules, storage: log.settledStorage(segmentCount: last + 1),
+            key: key, rules: rules, storage: log.settledStorage(segmentCount: last + 1),
             tail: log.tailSegments(through: log.ledger.applied),
             through: log.ledger.applied, next: first,
             end: min(first + CompactionEstimate.limit, last), last: last,
@@ -147,6 +150,11 @@ extension Administration {
     }
 
     private mutating func end(_ result: ClusterReply.Outcome, _ turn: inout Turn) {
+        let expiresAt: Instant = turn.now.advanced(byNanoseconds: EstimateBasis.keptNanoseconds)
+        estimateBasis?.expiresAt = expiresAt
+        if let key = estimate?.key, !isEstimateAwaited {
+            estimatePages.keep(result, under: key, until: expiresAt)
+        }
         estimate = nil
         answer(result, &turn) { if case .estimates = $0 { true } else { false } }
         turn.wantsTurn = true
@@ -204,7 +212,8 @@ extension RunningEstimate {
 
     fileprivate func answer(_ ledger: Ledger) -> ClusterReply.Outcome {
         var found = found
-        found.next = end < last ? UInt64(end) : 0
+        found.next =
+            end < last ? EstimateCursor(place: UInt64(end), ticket: key.cursor.ticket).value : 0
         found.effect = CompactionEffect(change, wholeEvents: wholeEvents)
         let scopes = Dictionary(rules.readers.map { ($0.id, $0) }) { first, _ in first }
         found.readers = readers?.map {

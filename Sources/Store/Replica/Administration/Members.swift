@@ -6,6 +6,9 @@ import SegmentLog
 
 // Members that come, vote and go (docs/internals/consensus.md has the core's part). This leader proposes the
 // next change when the core has no objection, and answers once it is applied.
+//
+// A command names the wanted state, and succeeds if the cluster is already in it. So a gateway can
+// repeat it at the next leader, and a crash needs no cleanup.
 
 extension Administration {
     /// Makes the change, or says why not. What the core objects to may pass: until an election timeout is

@@ -4,6 +4,13 @@ import Ledger
 import Records
 
 /// Adds to a step's removal records what readers need to keep their copies right.
+///
+/// A reader may hold revision 1, and never see revision 2 because that is removed first. So ranges also
+/// cover the stubs that `latest` left. `newer-than` does not change those, and lists them even in a
+/// step that removes nothing, unless it is the run's last. A leader does that once for the same ranges.
+///
+/// A removal record expires only in an output that holds all its ranges, and that step lists them
+/// again. So no cursor is too old.
 struct RemovalNotices {
     /// Beyond this many digests all are forgotten, and readers get some rows again.
     private static let digestLimit: Int = 16_384

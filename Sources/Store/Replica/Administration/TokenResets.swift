@@ -8,6 +8,10 @@ import SegmentLog
 // - a reset comes from this node's owner or from a member, never from a gateway
 // - a repeated reset makes one token, because it is proposed only when all earlier commands are applied
 // - its entry is an ordinary `createToken`, which every release applies
+//
+// `daybook token reset` makes a secret, and sends its hash to the local node until that node has
+// applied the token. A follower forwards the request. The record has `written_by` `token-reset`, and
+// the `node` in its details. An interrupted command can leave a token whose secret nobody has.
 
 extension Replica {
     /// Passes the owner's request to the leader. It may get lost, so the caller repeats it until it is done.

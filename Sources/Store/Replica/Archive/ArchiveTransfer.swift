@@ -12,6 +12,13 @@ import SegmentLog
 // (Raft paper section 7, with files in place of a snapshot): the manifest first, then the state
 // table and the segments that it lacks, then one step that makes them its own. Meanwhile it votes and
 // answers as before.
+//
+// - A fetched file may hold events that were erased since, so it goes as soon as a manifest names its
+//   replacement.
+// - After a crash, chunks that look good are written again, because they may exist only in the page
+//   cache.
+// - The peer's erasures take effect in the index only with the new manifest, because the old log may
+//   still have to apply them.
 
 /// How far that is.
 struct ArchiveTransfer {
@@ -130,7 +137,7 @@ extension Archiver {
             case .stateTable(let seal): takeState(seal, bytes, log)
             case .chunkDigests(let name), .chunk(let name, _):
                 takePiece(of: name, item, bytes, log, &turn)
-            case .entry, .entryAt, .manifestPart, .stateTablePart, .tree, .entries: false
+            case .entry, .entryAt, .manifestPart, .stateTablePart, .tree, .entries, .frame: false
             }
         if !isRight {
             fetcher.reject(now: turn.now)

@@ -11,6 +11,10 @@ import SegmentLog
 /// compacted, and taken over from peers.
 ///
 /// The work on files is the maintainer's. The log is handed in, and is told of each new manifest.
+///
+/// Only the maintenance thread writes archived files and the manifest, and any of its tasks may be cut
+/// short and repeated. Nothing counts before the manifest lists it. Only chunks with the right digest
+/// are written into a segment.
 struct Archiver {
     /// The pause after a table could not be made short. Each attempt reads the whole table.
     private static let shorteningPauseNanoseconds: UInt64 = 600_000_000_000

@@ -13,6 +13,11 @@ import SegmentLog
 // - the files go, oldest first, before the disk is low, and while other work waits for room
 
 /// Decides when which column file is checked or written, the newest segment first.
+///
+/// A compaction writes the files of its outputs itself, before the manifest names them, if there is
+/// room. An expiry and `drop-damaged` cannot, because until then the index still has the events that
+/// they remove. After each file the schedule pauses 2 ms for every event that arrived meanwhile, but at
+/// most 19 times as long as the file took, or 10 s.
 struct ColumnSchedule {
     /// Files that one task checks.
     private static let batchCount: Int = 256

@@ -1,4 +1,5 @@
 import Bytes
+import Compression
 import Crypto
 package import PeerWire
 package import Reading
@@ -50,7 +51,8 @@ package struct FetchJob: Sendable {
         place =
             switch fetch.item {
             case .entry(let index, _), .entryAt(let index): catalogue.place(of: index)
-            case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart,
+            case .manifest, .stateTable, .chunkDigests, .chunk, .frame, .manifestPart,
+                .stateTablePart,
                 .tree, .entries:
                 nil
             }
@@ -69,7 +71,7 @@ package struct FetchJob: Sendable {
         Frame.append(.fetched, to: &output) { answer.append(to: &$0) }
         guard answer.outcome == .damaged, !answer.isExpired else { return nil }
         return switch fetch.item {
-        case .chunkDigests(let name), .chunk(let name, _): .damaged(name)
+        case .chunkDigests(let name), .chunk(let name, _), .frame(let name, _): .damaged(name)
         case .stateTable(let seal), .stateTablePart(let seal, _): .damagedState(seal)
         case .tree(let item): item.leaves.isEmpty ? .damagedTree : .unproven(item.leaves)
         case .manifest, .entry, .entryAt, .manifestPart, .entries: nil
@@ -103,7 +105,7 @@ package struct FetchJob: Sendable {
             var bytes: [UInt8] = []
             try source.digests(of: place, in: manifest).append(to: &bytes)
             return bytes
-        case .chunk(let name, let number):
+        case .chunk(let name, let number), .frame(let name, let number):
             guard let place = place(of: name) else { return nil }
             let segment = manifest.segments[place]
             guard Int(number) < ChunkDigests.chunkCount(of: segment.byteCount) else { return nil }
@@ -115,7 +117,10 @@ package struct FetchJob: Sendable {
                 bytes.count == range.count,
                 ChunkDigests.digest(bytes.span, in: 0..<bytes.count, SHA256()) == digest
             else { throw ReplicaFailure.storage("chunk \(number) of \(segment.file) is damaged") }
-            return bytes
+            guard case .frame = fetch.item else { return bytes }
+            let frame: [UInt8] =
+                try source.storedFrame(Int(number), of: segment.file) ?? Zstandard().compress(bytes)
+            return frame.count == bytes.count ? bytes : frame
         case .entry(let index, let checksum):
             guard let place = try place(of: index, source), place.header.checksum == checksum
             else { return nil }
@@ -157,7 +162,7 @@ package struct FetchJob: Sendable {
         guard let place = manifest.place(holding: seal), manifest.segments[place].lastIndex == seal
         else { return }
         guard StateTableFile.digest(of: bytes, SHA256()) == manifest.segments[place].stateTable
-        else { throw .storage("the state table at \(seal) is damaged") }
+        else { throw .storage("the snapshot at \(seal) is damaged") }
     }
 
     private func part(from offset: UInt64, of byteCount: Int, upTo limit: Int) -> Range<Int> {
@@ -205,7 +210,8 @@ extension FetchItem {
     var isEntry: Bool {
         switch self {
         case .entry, .entryAt: true
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree,
+        case .manifest, .stateTable, .chunkDigests, .chunk, .frame, .manifestPart, .stateTablePart,
+            .tree,
             .entries:
             false
         }

@@ -9,10 +9,13 @@ import Records
 ///
 /// The window is what the line delivers in one round trip plus a short queue. Heartbeats and
 /// appends share the connection, and wait for that queue and one more piece at most.
+///
+/// The queue is at most 0.3 election timeouts long, and no setting depends on the line.
 struct FetchLine {
     /// Less than a chunk, so that a slow line carries one chunk at a time.
     static let minimumWindowBytes = 32 * 1_024
-    /// A quarter of what a peer queues for one connection. It allows 160 MB/s at 50 ms.
+    /// Bytes of segments that a node has requested from one peer; the next piece waits. It is a quarter of what
+    /// a peer queues for one connection, and allows 160 MB/s at 50 ms.
     static let maximumWindowBytes = 8 * 1_024 * 1_024
     /// Requests in the window. As many overdue ones are remembered; older ones are forgotten.
     static let requestLimit = 256

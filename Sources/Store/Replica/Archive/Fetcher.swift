@@ -320,7 +320,7 @@ extension FetchItem {
         switch self {
         case .chunkDigests(let name), .chunk(let name, _): name
         case .manifest, .stateTable, .entry, .entryAt, .manifestPart, .stateTablePart, .tree,
-            .entries:
+            .entries, .frame:
             nil
         }
     }

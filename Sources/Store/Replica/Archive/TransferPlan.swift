@@ -11,6 +11,9 @@ import SegmentLog
 ///
 /// A round skips the segments that peers have replaced meanwhile, and the next round fetches their
 /// replacements only. So rounds get shorter, however large the archive is.
+///
+/// The transfer finishes once the state table and the segments that one erasure replaces can cross the
+/// line before the next erasure.
 struct TransferPlan {
     /// Segments that are fetched at once. Further ones wait.
     static let activeLimit = 256

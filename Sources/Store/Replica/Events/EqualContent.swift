@@ -7,6 +7,11 @@ import Records
 // Invariants:
 // - an index row with a partial digest is only a candidate, to be checked against the stored record
 // - if a candidate cannot be read, the post stays undecided and the client must retry
+//
+// A short row has a fingerprint of 24 bits, so new content is a candidate once in 16 million
+// comparisons. Fingerprints depend on the node's seed and on 64 bits of the digest. To cause one
+// needless read, a client has to compute about 2³² digests; for seven, 2⁵⁶. The reads count against the
+// turn's budget. Followers compare only revision numbers.
 
 enum EqualContent {
     case found(IndexedRevision)

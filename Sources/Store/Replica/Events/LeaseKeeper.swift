@@ -13,6 +13,13 @@ import SegmentLog
 //   majority has confirmed this leader since the request arrived
 
 /// The leader's lease state that is not in the log.
+///
+/// - A subscriber's claim or position is proposed at once, and a sink's within a second. There is one
+///   such entry at a time, so busy readers share entries. Compactions empty them once both state tables
+///   are newer.
+/// - A subscriber's position counts without the lease. Otherwise a slow reader and its standby would
+///   take the same page from each other for ever.
+/// - A lease entry never overtakes the holder's reports, so the next holder sees what was delivered.
 struct LeaseKeeper {
     /// Subjects with a waiting change, and grants that wait. Gateways repeat what is dropped.
     static let limit: Int = 65_536

@@ -12,6 +12,10 @@ import Records
 //   The same holds where the first revisions have expired
 // - from rules 6 on, a new revision has its owner's application, whichever one its writer acts for
 // - what cannot be read now is never guessed: the event is not judged
+//
+// The owner is checked before contents are compared, so that a refusal reveals nothing. An event
+// without an owner can be revised only with `revise`. Since a revision names the owner's application,
+// readers and compactions need no look-up.
 
 /// A writer's rights over an existing event.
 enum Claim {

@@ -6,6 +6,9 @@ import PeerWire
 // Copies that were late may be refused once more behind the first, so each is remembered by itself.
 
 /// The submits that were refused and have not come again, for each client.
+///
+/// An event that was refused may be accepted when its batch is repeated, and then stands after later
+/// ones.
 struct RefusedSubmits {
     /// Submits remembered for one client. Of more, those beyond are refused while the others are
     /// missing, and may then come in another order than they were sent in.

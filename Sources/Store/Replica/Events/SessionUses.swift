@@ -5,6 +5,10 @@ import SegmentLog
 
 // Uses of sessions: bookkeeping that gateways report and the leader writes down, at most once a
 // minute for a session, and once a day for a token or user. Gateways report again what the directory does not show.
+//
+// If a session's recorded use is a minute old, a request waits until a newer one is committed, so a
+// session ends at most a minute early. Reporting in the background was rejected, because a lost report
+// could end it two days early. The day of last use of a token or user can bear such a loss.
 
 extension Replica {
     /// Sessions whose use waits to be recorded. More are reported again.

@@ -11,6 +11,13 @@ import Transparency
 // - a node takes nothing from a leader whose log contradicts its committed entries, and acknowledges
 //   nothing to it
 // - it gives up its log only when that leader has a majority without it, and sets the log aside first
+//
+// Each repair is checked against the `CommitMark`:
+// - A truncation or append: the leader's terms against committed entries, and its checksums against
+//   entries of the same term.
+// - A takeover: the fetched entry at that index, by term and time.
+// - A damaged tail: the same for the peers' entries. The node sets its log aside and goes on.
+// - A damaged chunk needs no check, because it gets only the bytes that the node's own manifest names.
 
 /// A leader whose log contradicts this node's.
 struct Divergence {

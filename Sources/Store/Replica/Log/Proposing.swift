@@ -63,7 +63,8 @@ extension ReplicatedLog {
         guard let descriptor = try? EntryDescriptor(entry) else {
             preconditionFailure("the own entry \(entry.header.index) is malformed")
         }
-        consensus.propose(descriptor, now: turn.now, into: &core)
+        consensus.propose(
+            descriptor, isUrgent: entry.header.kind != .events, now: turn.now, into: &core)
         carryOut(&turn)
         return entry.header.index
     }

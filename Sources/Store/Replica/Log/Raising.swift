@@ -13,6 +13,11 @@ import SegmentLog
 // 3. A leader of the previous release does not raise its log. Gateways ask it to
 //    (`ClusterClient.requestRaise`), but it refuses while a member is down. So its followers also
 //    report more gateways than it can have, and it hands over to one of them within seconds.
+//
+// Rejected for step 3:
+// - A gateway asks the older leader for a transfer: the log would name an administrator who did not
+//   order it.
+// - The newer follower starts an election: under load its log is behind, so it only deposes the leader.
 
 extension ReplicatedLog {
     /// Whether the applied log has rules under which this release does not serve.

@@ -44,7 +44,7 @@ package enum StateTable {
             // Whole, as its digest says: what it cannot be is damaged.
             let format = bytes.littleEndian(UInt32.self, at: 8)
             guard format <= StateFormat.current.rawValue else {
-                throw .newer("the state table of entry \(file.seal) has format \(format)")
+                throw .newer("the snapshot of entry \(file.seal) has format \(format)")
             }
         }
         do {
@@ -66,7 +66,7 @@ package enum StateTable {
             ledger.wroteStateTable(StateTableFile.digest(of: file.bytes, SHA256()))
             return ledger
         } catch {
-            throw .storage("the state table of entry \(file.seal) is not readable: \(error)")
+            throw .storage("the snapshot of entry \(file.seal) is not readable: \(error)")
         }
     }
 }

@@ -7,6 +7,10 @@ import Records
 //   hears, so the links then work in both directions
 
 /// Counts the gateways that reach this node.
+///
+/// Nodes compare counts, because a faulty host's own gateway still reaches its node. All loops must be
+/// heard, because a large post stalls the link of one loop, whose clients cannot change to another. The
+/// reports are under 50 bytes, so they pass a line that loses large packets.
 struct GatewayCensus {
     /// A connection that is silent for longer does not count.
     static let silenceNanoseconds: UInt64 = 4 * GatewayPresence.periodNanoseconds

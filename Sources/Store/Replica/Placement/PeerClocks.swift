@@ -9,6 +9,15 @@ import Records
 //   voter, and `agreementMicroseconds` is less than `toleranceMicroseconds`
 
 /// Decides whether a majority of the voters contradicts this node's wall clock.
+///
+/// A slow line or a paused process widens an interval, and so cannot cause a handover.
+///
+/// The log's time never goes back, so one entry from the future would misdate all later events. An
+/// outvoted leader therefore gives its entries the majority's time, if that is earlier. It first
+/// proposes nothing for up to 1.5 s, in case all clocks jumped together. A new leader waits up to 3 s
+/// for a majority that agrees with its clock, since it knows none after a start of all nodes. Without a
+/// majority against it, as with two voters or one of three down for over 30 s, the leader uses its own
+/// clock and logs a warning.
 struct PeerClocks {
     /// A clock differs from another if they are certainly further apart than this.
     static let toleranceMicroseconds: Int64 = 60_000_000

@@ -4,7 +4,7 @@ import Records
 import SegmentLog
 
 // Which node should lead: nodes tell each other how fit they are, and a leader hands over to a
-// better one. docs/internals/handover.md has the reasons.
+// better one. docs/internals/consensus.md lists the causes.
 
 /// Why a leader hands over on its own initiative.
 package enum HandoverReason: Equatable, Sendable {

@@ -3,6 +3,12 @@ import Records
 /// How old the state of a follower may be: everything that was committed at `time` is applied.
 ///
 /// Hearing a leader is not enough, for one that lacks entries hears its leader too.
+///
+/// A message may wait in a queue for any time, so a node dates its state by when it sent a probe. If a
+/// majority answered a leader's probes without a later term, its commit index covers everything
+/// acknowledged before it sent them. A follower's probe returns that index and the age of its
+/// confirmation. Once the follower has applied the index, its state is as new as its own probe, less
+/// that age.
 struct Freshness {
     private typealias Heard = (commit: LogIndex, time: Instant)
 

@@ -5,12 +5,25 @@ import Records
 import SegmentLog
 
 /// Whom a node with a damaged end asks, and which of their logs has everything that was committed with
-/// this node's help: all that it may have to give back. Two have (the argument is in
-/// docs/internals/segment-log.md):
+/// this node's help: all that it may have to give back. Two have:
 ///
 /// - that of a leader of this node's term or a later one
 /// - of voters without whom this node, and all others together, are no majority, and who promised later terms
 ///   than this node has, the one that would win an election among them
+///
+/// The first has everything committed in earlier terms, and whatever this node acknowledged to it. An
+/// earlier leader can commit nothing else, because every majority shares a voter with the one that
+/// elected the later leader.
+///
+/// The second has it all because each commit needed one of the voters asked, which acknowledged the entry
+/// before its promise. This way is for clusters of which half is left. The node obtains the promises with a vote
+/// request that nobody can grant. If it and an absent voter may have committed an entry together, it
+/// waits for that voter.
+///
+/// The damaged part may have changed the voters, so a persist record names them (`VoterChanges`).
+/// Rejected:
+/// - Asking peers for the members: only this node may know that it had become the sole voter.
+/// - Starting with a shortened log and no vote: meanwhile, copies that were counted would be missing.
 struct RepairPeers {
     /// How long one peer has for an answer before another is asked too, at least. A later answer
     /// counts as well.

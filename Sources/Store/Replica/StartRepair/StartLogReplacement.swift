@@ -24,6 +24,14 @@ import TreeFiles
 ///
 /// Checksums did not show the difference, so nothing of the log is believed: each segment is held against
 /// the peer's digests, and state, index and tree are made anew. Segments that are the same stay.
+///
+/// That reads the whole log three times. Fetching the one entry would be cheaper, but index, state and
+/// compacted segments were derived from it.
+///
+/// - If the other voters are no majority (one or two voters), the node makes its tree again, and ends
+///   if that still differs.
+/// - If its files show a later compaction than the majority's, it waits, and has to join again.
+/// - If all nodes have trees that contradict a checkpoint, all stop serving, and wait for a peer.
 package struct StartLogReplacement<D: Disk>: StartRepair {
     private enum Phase {
         case searching(DifferenceSearch)

@@ -144,7 +144,8 @@ package struct StartTailRepair<D: Disk>: StartRepair {
         case .entry(let index, let checksum):
             header.index == index && header.checksum == checksum
         case .entryAt(let index): header.index == index
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree,
+        case .manifest, .stateTable, .chunkDigests, .chunk, .frame, .manifestPart, .stateTablePart,
+            .tree,
             .entries:
             false
         }
@@ -303,7 +304,8 @@ extension FetchItem {
     var index: LogIndex {
         switch self {
         case .entry(let index, _), .entryAt(let index): index
-        case .manifest, .stateTable, .chunkDigests, .chunk, .manifestPart, .stateTablePart, .tree,
+        case .manifest, .stateTable, .chunkDigests, .chunk, .frame, .manifestPart, .stateTablePart,
+            .tree,
             .entries:
             .zero
         }

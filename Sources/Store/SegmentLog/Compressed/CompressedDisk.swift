@@ -57,6 +57,10 @@ extension StoredFiles {
 /// A disk on which compressed segments look uncompressed. `SegmentCompression` compresses them.
 ///
 /// A write that puts a chunk back is done in place. Any other change decompresses the file first.
+///
+/// A repair needs no room, unless the chunk compresses to other bytes, as after an upgrade of zstd.
+/// Scrubbing restores one copy of header and table from the other. If both are lost, the whole segment
+/// comes from a peer.
 package final class CompressedDisk<Files: StoredFiles>: Disk {
     /// Files whose layout is kept; one more, and all are read again.
     private static var keptFileLimit: Int { 64 }
@@ -107,6 +111,12 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
         }
     }
 
+    package func storedFrame(_ number: Int, of name: String) throws(DiskError) -> [UInt8]? {
+        guard let file = try compressed(name)?.file, file.layout.frames.indices.contains(number)
+        else { return nil }
+        return try file.storedFrame(number)
+    }
+
     package func read(_ name: String, at offset: Int, count: Int) throws(DiskError) -> [UInt8] {
         guard FileName.mayBeCompressed(name) else {
             return try files.readAroundBadBlocks(name, at: offset, count: count)
@@ -144,6 +154,16 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
         let bytes = try read(file, offset, count, &isDamaged)
         if isDamaged { throw DiskError(operation: "read", file: name, code: DiskError.inputOutput) }
         return bytes
+    }
+
+    package func readStored(_ name: String, in range: Range<Int>) throws(DiskError) -> StoredBytes?
+    {
+        guard let (file, status) = try compressed(name) else {
+            let bytes: [UInt8] = try read(name, at: range.lowerBound, count: range.count)
+            return StoredBytes(start: range.lowerBound, bytes: bytes)
+        }
+        let stored: StoredBytes? = try file.stored(range)
+        return try files.status(of: name) == status ? stored : nil
     }
 
     package func readBack(_ name: String) throws(DiskError) -> Digest? {

@@ -14,11 +14,17 @@ struct CompressedFile<Files: StoredFiles> {
 
     /// The chunk's uncompressed bytes; nil if its frame is damaged.
     func chunk(_ number: Int) throws(DiskError) -> [UInt8]? {
+        try storedFrame(number).flatMap {
+            zstd.decompress($0, byteCount: layout.range(of: number).count)
+        }
+    }
+
+    /// The chunk's frame; nil if it lacks its checksum.
+    func storedFrame(_ number: Int) throws(DiskError) -> [UInt8]? {
         let frame: CompressedLayout.Frame = layout.frames[number]
         let bytes: [UInt8] = try files.readAroundBadBlocks(
             name, at: frame.range.lowerBound, count: frame.range.count)
-        guard CompressedLayout.checksum(of: bytes) == frame.checksum else { return nil }
-        return zstd.decompress(bytes, byteCount: layout.range(of: number).count)
+        return CompressedLayout.checksum(of: bytes) == frame.checksum ? bytes : nil
     }
 
     /// Where the first damage outside the frames begins; nil if there is none.

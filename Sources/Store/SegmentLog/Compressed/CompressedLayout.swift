@@ -4,6 +4,13 @@ import Bytes
 ///
 /// The file is a header, a table, one zstd frame for each chunk, and then table and header again.
 /// Either copy is enough to read it.
+///
+/// A chunk is decompressed into a buffer of its stated size, whatever its frame claims. Rejected:
+/// - Digests of the compressed bytes: they differ between versions of zstd.
+/// - One frame for a segment: one flipped bit would cost all of it, and each read would decompress it.
+/// - Higher levels: 3 and 9 gain nothing, because about half of what remains is random salts and
+///   digests.
+/// - Another file name: hard links between backups, and every message, would need two names.
 struct CompressedLayout: Equatable {
     struct Header: Equatable {
         static let encodedSize: Int = 64

@@ -46,6 +46,12 @@ package struct CompressedWriter<D: Disk> {
         pending += rest
     }
 
+    /// Takes the next chunk as a finished frame, unchecked. Only `commit(ifItHas:)` may follow.
+    mutating func append(frame: [UInt8]) throws(DiskError) {
+        add(frame)
+        if batch.count >= Self.batchBytes { try writeBatch() }
+    }
+
     /// Completes the temporary file and returns its size. Removes it and returns nil if the segment
     /// is better stored uncompressed.
     package mutating func finish() throws(DiskError) -> Int? {
@@ -81,11 +87,15 @@ package struct CompressedWriter<D: Disk> {
         let frame = zstd.compress(pending)
         let restored = zstd.decompress(frame, byteCount: pending.count) ?? []
         if !restored.span.equals(pending.span, in: restored.indices) { hasWrongFrame = true }
+        add(frame)
+        pending.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func add(_ frame: [UInt8]) {
         let start = batchOffset + batch.count
         let checksum = CompressedLayout.checksum(of: frame)
         frames.append(.init(range: start..<(start + frame.count), checksum: checksum))
         batch += frame
-        pending.removeAll(keepingCapacity: true)
     }
 
     private mutating func writeBatch() throws(DiskError) {

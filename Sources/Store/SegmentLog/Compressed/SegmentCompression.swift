@@ -16,6 +16,15 @@ package enum CompressionOutcome: Equatable, Sendable {
 ///
 /// Only bytes that have the manifest's digest are compressed, and the result replaces them only if the
 /// disk returns it with that digest.
+///
+/// Each frame is decompressed and compared before it is written. After a bad read-back the node tries
+/// again in ten seconds. The new file is synced and renamed over the old one; readers notice that and
+/// read again, so they need no lock. No temporary file outlives its task, so a finished erasure has
+/// left no copy.
+///
+/// Backups and restores copy stored frames as they are, and read the new file back too. A backup holds
+/// one segment's frames in memory; after a lost connection, it writes them uncompressed and continues
+/// there.
 package struct SegmentCompression<D: Disk> {
     private let disk: D
     private let segment: SegmentDescriptor
@@ -51,6 +60,32 @@ package struct SegmentCompression<D: Disk> {
         return outcome
     }
 
+    /// Makes the file out of another copy's frames, so that nothing is compressed again. Durable on
+    /// return. False, with nothing changed, unless `frame` has them all, they fit on the disk, and
+    /// they are read back with the segment's digest.
+    package func copyFrames(isNode: Bool, _ frame: (Int) -> [UInt8]?) throws(DiskError) -> Bool {
+        guard frame(0) != nil else { return false }
+        do {
+            if try writeFrames(isNode: isNode, frame) { return true }
+        } catch {
+            guard error.code == DiskError.noSpace else { throw error }
+        }
+        if try disk.byteCount(of: temporary) != nil { try disk.remove(temporary) }
+        return false
+    }
+
+    private func writeFrames(isNode: Bool, _ frame: (Int) -> [UInt8]?) throws(DiskError) -> Bool {
+        guard var writer = try CompressedWriter(file, byteCount: segment.byteCount, on: disk) else {
+            return false
+        }
+        for number in 0..<ChunkDigests.chunkCount(of: segment.byteCount) {
+            guard let bytes = frame(number) else { return false }
+            try writer.append(frame: bytes)
+        }
+        guard try writer.finish() != nil else { return false }
+        return try commit(writer, isNode: isNode)
+    }
+
     private func replace(isNode: Bool) throws(DiskError) -> CompressionOutcome {
         guard var writer = try CompressedWriter(file, byteCount: segment.byteCount, on: disk) else {
             return .stored(byteCount: segment.byteCount)
@@ -64,9 +99,13 @@ package struct SegmentCompression<D: Disk> {
         }
         guard hasher.finish().root(SHA256()) == segment.digest else { return .damaged }
         guard let stored = try writer.finish() else { return .stored(byteCount: segment.byteCount) }
+        return try commit(writer, isNode: isNode) ? .stored(byteCount: stored) : .miswritten
+    }
+
+    private func commit(_ writer: CompressedWriter<D>, isNode: Bool) throws(DiskError) -> Bool {
         if isNode, try disk.byteCount(of: FileName.compressionMark) == nil {
             try disk.create(FileName.compressionMark, byteCount: 0)
         }
-        return try writer.commit(ifItHas: segment.digest) ? .stored(byteCount: stored) : .miswritten
+        return try writer.commit(ifItHas: segment.digest)
     }
 }

@@ -44,6 +44,8 @@ final class ClientConnection {
     var unpacking: BodyDecompression?
     /// Packs the answer that is under way; nil where that goes out as it is.
     var compressor: (any StreamCompressor)?
+    /// Set while a worker has the compressor.
+    var backlog: PackingBacklog?
     /// The rest of a whole response that is sent in pieces.
     var unsentBody: ArraySlice<UInt8> = []
     /// Of the request that is there, or comes next.
@@ -107,11 +109,14 @@ final class ClientConnection {
 
     var stream: StreamState? { read?.reader?.stream }
 
+    /// Bytes that wait for the socket, or for the compressor.
+    var pendingOutput: Int { http.pendingOutput + (backlog?.byteCount ?? 0) }
+
     /// Bytes that are kept for this client.
     var memoryBytes: Int {
         let held =
             http.heldBytes + (unpacking?.heldBytes ?? 0) + (compressor?.heldBytes ?? 0)
-            + unsentBody.endIndex
+            + unsentBody.endIndex + (backlog.map { $0.heldBytes + $0.byteCount } ?? 0)
         if case .bulk(let bulk) = exchange { return held + bulk.heldBytes }
         return held + (read?.heldBytes ?? 0)
     }

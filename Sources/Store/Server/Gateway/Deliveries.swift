@@ -207,7 +207,7 @@ extension GatewayServer {
         let input: ReadInput
         switch result {
         case .slice(_, let slice):
-            input = connection.http.pendingOutput == 0 ? .sliceWhileDrained(slice) : .slice(slice)
+            input = connection.pendingOutput == 0 ? .sliceWhileDrained(slice) : .slice(slice)
             if connection.read?.isStream == false { metrics.indexPages += 1 }
         case .readCrashed(_, let node): input = .sliceRefused(Refusal(readCrashed: node))
         case .unspoken: input = .sliceUnsupported

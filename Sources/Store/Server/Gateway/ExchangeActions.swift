@@ -22,6 +22,7 @@ extension GatewayServer {
     }
 
     func perform(_ action: ExchangeAction, on connection: ClientConnection, now: Instant) {
+        if packsLater(action, connection) { return }
         switch action {
         case .query(let consistency, let request, let anywhere):
             if features.tails.join(connection, self, now: now) { return }

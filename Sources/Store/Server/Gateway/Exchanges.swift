@@ -184,7 +184,7 @@ extension GatewayServer {
         let refusal = Refusal(
             .notReady,
             links.restartAdvice.map(LinkText.sentence) ?? raiseAdvice ?? unrecordedUseAdvice
-                ?? "No node that takes events has been heard yet. " + advice)
+                ?? "No node that accepts events has been heard yet. " + advice)
         refuse(
             core.state.areDisksFull ? Refusal(.notReady) : refusal, on: surface, connection,
             now: now)

@@ -12,6 +12,9 @@ import Synchronization
 // links, a directory and limits of its own; a request never waits for another loop.
 
 /// The loops of one gateway, and the little that they know of each other.
+///
+/// `SO_REUSEPORT` was rejected: it spreads the few long connections of applications unevenly, and a
+/// second gateway started by mistake would take half of them.
 final class GatewayLoops: Sendable {
     final class Place: Sendable {
         let inbox: Mailbox<GatewayServer.Message>

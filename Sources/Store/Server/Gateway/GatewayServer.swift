@@ -6,11 +6,15 @@ import Gateway
 import HTTPWire
 import Ledger
 package import Linux
+import Monitoring
 import PeerWire
 import Records
 
 /// A running gateway, or one of its event loops (`GatewayLoops`), which owns its sockets. Made and run on one thread.
 package final class GatewayServer {
+    /// Shared by the loops of this process.
+    private static let patternless: Locked<PatternlessRuns.Contents> = .init(.init())
+
     /// What another thread wants done on this loop.
     typealias Message = @Sendable (GatewayServer, Instant) -> Void
 
@@ -20,7 +24,8 @@ package final class GatewayServer {
     static let firstLinkToken: UInt64 = 16
     /// Tokens below it are links': one is used an attempt, so they must outlast the process.
     static let firstClientToken: UInt64 = 1 << 48
-    /// Connections at once. At it the longest idle one is closed.
+    /// Connections of a gateway, unless three quarters of its open files are fewer. Beyond it the longest idle
+    /// one is closed.
     static let connectionLimit = 16_384
     /// How often deadlines of connections are looked at.
     static let sweepNanoseconds: UInt64 = 250_000_000
@@ -48,6 +53,7 @@ package final class GatewayServer {
     var nextOriginWarning: Instant?
     /// The worker of the readers that compute.
     let computations: WorkerThreads
+    let replayWorkers: ReplayWorkers = .init()
     let features: Features
     private(set) lazy var links: NodeLinks = .init(of: self)
     /// For connections to come; nil for plain HTTP.
@@ -126,6 +132,7 @@ package final class GatewayServer {
             zones: ZoneDatabase.read(configuration.zones, log),
             seed: RandomBytes.makeSeed())
         core.state.clusterName = name
+        core.state.patternless = PatternlessRuns { Self.patternless.withLock($0) }
         core.state.hostSecrets = configuration.hostSecrets
         core.state.mailSite.flagsServer = configuration.mail?.name
         core.state.mailSite.flagsUser = configuration.mail?.user
@@ -321,6 +328,7 @@ package final class GatewayServer {
         }
         passwords.stop()
         computations.stop()
+        replayWorkers.stop()
     }
 
     private func timeout() -> UInt64 {

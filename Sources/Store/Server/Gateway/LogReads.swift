@@ -42,7 +42,7 @@ extension GatewayServer {
     @discardableResult
     func offerRoom(_ connection: ClientConnection, now: Instant) -> Bool {
         connection.read?.isStream == true
-            && connection.http.pendingOutput < GatewayLimits.replayOutputBytes
+            && connection.pendingOutput < GatewayLimits.replayOutputBytes
             && step(.outputDrained, connection, now: now)
     }
 

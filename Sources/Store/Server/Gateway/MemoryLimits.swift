@@ -4,6 +4,12 @@ import HTTPWire
 import Records
 
 // Limits the total memory of connections, and chooses which to evict.
+//
+// The largest connection is closed. Reserving declared lengths instead would let anybody declare
+// bodies, send none, and keep others out. Bulk posts show their token in the head, so they do reserve:
+// twice their length, or twice the limit while a chunked or gzip body arrives. An admitted one is
+// closed only if it stalls while others need room. Otherwise each newcomer would end the upload that is
+// nearest to its end.
 
 extension GatewayServer {
     /// Counts what the connection holds. When all of them hold too much, the one that holds most goes; a

@@ -220,6 +220,7 @@ final class NodeLinks {
             return follow(try AppliedChange(payload, bytes.span), of: link)
         case .receipts: try loop.cluster.receipts(payload, bytes.span, from: link.peer)
         case .rows: try loop.cluster.rows(payload, bytes.span, from: link.peer)
+        case .storedRows: try loop.renderStored(payload, bytes.span, from: link.peer)
         case .commandAnswer: try loop.cluster.commandAnswer(payload, bytes.span, from: link.peer)
         case .clusterAnswer: try loop.cluster.clusterAnswer(payload, bytes.span, from: link.peer)
         case .fetched: try loop.cluster.fetched(payload, bytes.span, from: link.peer, now: now)

@@ -133,7 +133,7 @@ extension GatewayServer {
 
     func readiness(_ verbose: Bool) -> Response {
         var reasons: [String] = []
-        if core.state.directory == nil { reasons.append("no node has told the directory yet") }
+        if core.state.directory == nil { reasons.append("no node has sent cluster metadata yet") }
         let silence = Self.now.nanoseconds(since: core.state.heardAt)
         if core.state.directory != nil, silence > GatewayState.silenceNanoseconds {
             reasons.append("no leader was heard for more than 10 seconds")
@@ -142,7 +142,7 @@ extension GatewayServer {
             let unreached = ClusterTopology(cluster.nodes).unreachedLeader
             reasons.append(
                 unreached.map { "node \($0) leads, and this gateway does not reach it" }
-                    ?? "no node leads and takes events")
+                    ?? "no node leads and accepts events")
             if let advice = links.restartAdvice { reasons.append(advice) }
         }
         if standing?.isFounding == true { reasons.append(ClusterView.foundingPhrase) }

@@ -9,7 +9,7 @@ import Records
 // Hashes passwords on other threads, so that the loop goes on meanwhile.
 
 extension GatewayServer {
-    /// Passwords that wait or are at work. One more is `rate-limit-exceeded`.
+    /// Passwords that are checked or wait for it. One more is `rate-limit-exceeded`.
     private static let hashLimit: Int = 64
 
     func hash(_ work: PasswordWork, _ connection: ClientConnection, now: Instant) {

@@ -33,8 +33,9 @@ extension GatewayServer {
 
     /// Does nothing for other requests.
     func tickProofWait(_ connection: ClientConnection, now: Instant) {
-        guard case .proof = connection.exchange else { return }
+        guard case .proof(let wait) = connection.exchange else { return }
         let signedSize: UInt64 = cluster.nodes.reduce(0) { max($0, $1.status?.checkpointSize ?? 0) }
+        if signedSize <= wait.value.sequence.value { cluster.requestCheckpoint(now: now) }
         advanceProofWait(
             .tick(signedSize: signedSize, isStopping: isStopping), connection, now: now)
     }

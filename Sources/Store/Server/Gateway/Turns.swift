@@ -6,6 +6,14 @@ import Records
 
 // Unauthenticated clients and clients with large requests share a bounded part of each event loop
 // iteration.
+//
+// - There are no turns by address, because behind a proxy all clients have the same one.
+// - In one common queue, a flood of 1 MiB bodies would make a bulk request about ten times slower.
+// - One post can bring two requests from every subscription's reader. A turn serves two such requests
+//   at once, and the rest join the queue. So a crowd of readers gets larger pages, and does not delay
+//   posts.
+// - After such work the loop sleeps for some 50 µs, so that a waiting thread gets the processor.
+//   `sched_yield` would let a thread of lowest priority run for 4 ms.
 
 /// The queue of connections with long requests. Authenticated and unauthenticated connections are
 /// served alternately, so a flood of unauthenticated requests cannot starve the others.

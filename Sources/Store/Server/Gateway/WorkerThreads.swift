@@ -2,6 +2,11 @@ import Linux
 
 /// Threads that do jobs which take long, so that the loop goes on meanwhile. Each has a box of its own,
 /// and does what is in it in order.
+///
+/// Threads that read and compute have nice 10. Those that a post passes through ask for a time slice of
+/// 0.2 ms, so that they go first when they wake. Before Linux 6.12 a post on busy cores can wait for
+/// the next tick instead. `SCHED_IDLE` for the readers gains no more, and would leave reports a
+/// thirtieth of their share of a busy host.
 final class WorkerThreads: Sendable {
     typealias Job = @Sendable () -> Void
 

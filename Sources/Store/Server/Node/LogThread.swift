@@ -3,6 +3,9 @@ import SegmentLog
 
 /// The thread that writes this node's log: it takes all tasks that wait, does them with as few
 /// writes as they allow, and says how many are done once their persist records are durable too.
+///
+/// Writing on the node's loop would save two changes of thread. But a node whose disk hangs must still
+/// answer, so that `doctor` can tell it from a broken link.
 final class LogThread: Sendable {
     enum Work: Sendable {
         case tasks([LogTask])

@@ -42,7 +42,8 @@ final class NodeConnections {
     }
 
     static let listenToken: UInt64 = 0
-    /// Bytes that wait for one gateway. Beyond it the connection is closed; it asks again.
+    /// Bytes of a node's responses that wait for one gateway. Beyond it the connection is closed, and the
+    /// gateway asks again.
     static let clientQueueBytes = 256 * 1_024 * 1_024
     static let refusalLimit = 64
 

@@ -107,7 +107,7 @@ extension NodeServer {
                 [
                     ("effect", "clients and application tokens revise only their own events"),
                     ("review", "`daybook status` lists who has access to the whole cluster"),
-                    ("details", "docs/reference/older-releases.md"),
+                    ("details", "CHANGELOG.md"),
                 ])
         case .logKeyDiffers(let peer):
             log.write(

@@ -6,6 +6,15 @@ import Replica
 /// Takes the requests of `daybook token reset`.
 ///
 /// Any local user can connect, so the socket is polled and never wakes the node's loop.
+///
+/// That is the abstract Unix socket `@daybook/DEVICE/INODE`, named after the node's file `lock`. A socket
+/// file would outlast a crash and disturb copies. It would also need a short path, and a file system
+/// with room and support for it.
+///
+/// An abstract socket has no permissions. So each end requires that the other runs as root, as the
+/// owner of `lock`, or as its own user. A request must also carry a writable descriptor of `lock`,
+/// which a container that shares only the host's network cannot get. A node that cannot listen logs a
+/// warning, and runs.
 struct OwnerRequests {
     private static let intervalNanoseconds: UInt64 = 100_000_000
 

@@ -11,6 +11,13 @@ extension Locked: ReaderLock {}
 
 /// The threads that read and write out rows, so that a long replay holds up neither the log nor
 /// other reads. Slices are answered in any order.
+///
+/// A slice goes to the idle reader that has its bookmark, or else to the one that finished last. For a
+/// second after each event only half of the readers run, but at least two. Fetches of files run on one
+/// reader at a time, because peers expect their replies in order.
+///
+/// Readers share their columns. Each has its own open files, decompressed chunks, bookmarks and bits of
+/// superseded events, and gets a notice when files are removed or replaced.
 final class ReaderPool: Sendable {
     enum Result: Sendable {
         /// A frame, in pieces.

@@ -9,6 +9,10 @@ import Records
 ///
 /// Members connect to the address in the log, so a copy of the disk on another machine is never
 /// reached, and never speaks for the original. Until then a node only knocks, which reaches the others.
+///
+/// A rolled-back disk at that address is still found out. This needs no lookup of the host's own name,
+/// and works behind NAT. A gateway's connection proves nothing, because a cloned host has its own. A
+/// node that no running peer has an address for speaks after 2.5 s.
 struct StartSilence {
     /// The time in which every running peer answers a knock.
     private static let roundNanoseconds: UInt64 = 2_500_000_000

@@ -8,11 +8,11 @@ import Records
 /// need. An address with thousands of them loses its own, so that a distant peer, whose handshake
 /// takes a while, still comes through.
 struct UnidentifiedConnections {
-    /// Beyond it the first one of the address that has the most has to go.
+    /// Unidentified connections to a node. Beyond it the oldest one of the address that has the most is closed.
     static let limit = 256
     /// Connections accepted at a time, before others have their turn.
     static let acceptsPerTurn = 16
-    /// How long one may take to say hello, with its handshake of TLS.
+    /// Time for a connection to a node to identify itself, with its TLS handshake.
     static let patienceNanoseconds: UInt64 = 5_000_000_000
 
     private struct Item {

@@ -1,4 +1,5 @@
 import Bytes
+import Compression
 import Crypto
 import Records
 import Transparency
@@ -87,5 +88,17 @@ package enum SecretCheck {
             place += prefix.count
         }
         return nil
+    }
+
+    /// The decompressed sections of a column file. Compressed bytes can hide an id, and can spell one
+    /// by chance. A damaged section gives what precedes the damage.
+    static func sections(ofColumnFile stored: [UInt8]) -> [UInt8] {
+        var sections: [UInt8] = []
+        for start in stored.indices where stored[start...].starts(with: [0x28, 0xb5, 0x2f, 0xfd]) {
+            let decoder = ZstandardDecoder()
+            decoder.append(stored[start...])
+            while !decoder.isAtEnd, (try? decoder.read(limit: 4_096, into: &sections)) == true {}
+        }
+        return sections
     }
 }

@@ -3,6 +3,7 @@ import ClusterClient
 import Crypto
 import Ledger
 import PeerWire
+import Reading
 import Records
 
 /// One connection between a gateway and a node: in order and without loss until it breaks.
@@ -92,6 +93,11 @@ final class SimulatedGateway {
                 if known.heard(status) { client.follow(known.members.map(\.id)) }
             case .receipts: try client.receipts(payload, span, from: node)
             case .rows: try client.rows(payload, span, from: node)
+            case .storedRows:
+                guard let part = try client.storedRows(payload, span, from: node) else { continue }
+                var leaf = Leaf(hash: SHA256())
+                client.rendered(
+                    part.slice.rendered(for: part.request, leaf: &leaf), of: part.slice.head.id)
             case .commandAnswer: try client.commandAnswer(payload, span, from: node)
             case .clusterAnswer: try client.clusterAnswer(payload, span, from: node)
             case .leaseGrants: try client.receiveLeaseGrants(payload, span)

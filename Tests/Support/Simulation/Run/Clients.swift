@@ -91,7 +91,10 @@ extension Simulation {
         case .append(let content, let expected):
             let draft = history.contents[content].draft
             gateway.client.append(
-                draft, 0..<draft.count, expected: expected, exchange: exchange, item: 0, now: now)
+                draft, 0..<draft.count, expected: expected, exchange: exchange, item: 0,
+                expectsMore: operation.isMultiple(of: 4), now: now)
+            // Every fourth event is like the last of a bulk request: it waits for earlier batches.
+            gateway.client.flush()
         case .event(let uniqueID):
             gateway.client.query(
                 .linearizable, .event(uniqueID: uniqueID, revision: nil, history: false),

@@ -154,7 +154,8 @@ extension Simulation {
             try checkIndex(of: node, log)
             for name in node.disk.names {
                 if FetchedFiles.isName(name), node.replica?.mayHoldFetched ?? true { continue }
-                guard let bytes = node.disk.contents(of: name) else { continue }
+                guard var bytes = node.disk.contents(of: name) else { continue }
+                if name.contains(".columns") { bytes = SecretCheck.sections(ofColumnFile: bytes) }
                 let found = SecretCheck.check(
                     bytes, prefix: Workload.idPrefix, end: Workload.idEnd, limit: 40
                 ) { log.retention.isSecret(Array($0)) || expired.contains(Array($0)) }

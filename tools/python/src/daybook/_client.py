@@ -28,7 +28,7 @@ class Client:
         urls: The hosts' addresses, as a list or with commas. The default is DAYBOOK_TO, or else
             http://127.0.0.1:7400.
         token: The default is the content of DAYBOOK_TOKEN_FILE, or else DAYBOOK_TOKEN.
-        ca: A PEM file with the authorities to trust. The default is DAYBOOK_CA, or else the system's.
+        ca: A PEM file with the certificate authorities to trust. The default is DAYBOOK_CA, or else the system's.
         spool: A folder in which events wait while the cluster is unavailable. Not on Windows.
         spool_bytes: Posts fail while this much is waiting.
         timeout: The seconds for which a request is repeated after its first failure.
@@ -65,13 +65,13 @@ class Client:
     def post(self, event: Mapping[str, Any]) -> Receipt:
         """Records an event, and returns once it is in the cluster or in the spool.
 
-        The event has the members of the HTTP API, and needs `script_name` and `file_name`. A missing
+        The event has the fields of the HTTP API, and needs `script_name` and `file_name`. A missing
         `unique_id`, `host_name` or `start_time` is filled in. Times may be datetimes. The server drops
-        unknown members, so put your own data into the list `notes`.
+        unknown fields, so put your own data into the list `notes`.
 
         Raises:
             Refused: The event is not valid, or there is no spool and the token is refused.
-            Unavailable: There is no spool, and no host took the event in time.
+            Unavailable: There is no spool, and no host accepted the event in time.
             SpoolError: The event had to wait, and the spool could not take it.
         """
         (result,) = self._poster.post((event,))
@@ -131,7 +131,7 @@ class Client:
         """Yields every revision in order, with the removals and restarts that keep a copy right.
 
         `after` is the `cursor` of the last row that was processed. With `follow`, the replay waits for new
-        rows and outlasts any outage. `fields` limits events to these members and `unique_id`.
+        rows and outlasts any outage. `fields` limits events to these fields and `unique_id`.
         """
         names = None if fields is None else ",".join(dict.fromkeys(["unique_id", *fields]))
         return Reading(self._transport).replay(Cursor.parse(after), follow, query, names)

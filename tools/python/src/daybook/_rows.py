@@ -45,7 +45,7 @@ class Cursor(NamedTuple):
 
 
 class _Member(Generic[T]):
-    """An attribute that reads the member of the same name from an event's `data`."""
+    """An attribute that reads the field of the same name from an event's `data`."""
 
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = name
@@ -61,7 +61,7 @@ class _Member(Generic[T]):
 class Event:
     """One revision of an event.
 
-    `data` has all members of the row, as the HTTP API describes them. `json` is the row as the server sent it.
+    `data` has all fields of the row, as the HTTP API describes them. `json` is the row as the server sent it.
     """
 
     __slots__ = ("_origin", "data", "json")

@@ -45,7 +45,7 @@ class Attempts:
     def failed(self, url: str, cause: Exception) -> None:
         """Returns when the next attempt is due, and raises if there is none."""
         if any(isinstance(part, ssl.SSLCertVerificationError) for part in cause.args):
-            error = Error(f"{url}: {cause}. Check the address, and the authority in `ca` or DAYBOOK_CA")
+            error = Error(f"{url}: {cause}. Check the address, and the certificate authority in `ca` or DAYBOOK_CA")
         else:
             error = Unavailable(f"{url}: {cause}")
         if isinstance(cause, Error):

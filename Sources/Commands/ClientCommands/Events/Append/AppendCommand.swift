@@ -20,6 +20,51 @@ package enum AppendCommand {
                   duration=Took         the column Took says how long a run took
                   outcome=State         the column State says whether a run failed
                   =Password             the column Password is left out
+
+                Files may be plain or gzip. The first 64 KiB decide the format; on a pipe, a tenth of a
+                second of silence ends that wait.
+                  JSON       objects in a row or in arrays, or one object that holds an array of runs.
+                             Commas between them, and lines that begin with // or #, are skipped
+                  table      cells between commas, semicolons, tabs or |. The header may have any letter
+                             case, spaces or underscores, and 19 rows above it. Excel's sep=; counts
+                  FileMaker  .mer as it is; .csv and .tab have no header, and need --columns
+                  export     Daybook's CSV or NDJSON, without the closing line and the CSV's apostrophes
+                Text is UTF-8, unless a byte order mark or else --encoding says otherwise. That flag
+                takes the names of `iconv -l`, and reads shift_jis as cp932, and utf-16 as utf-16le. An
+                empty cell is an absent field, and spaces around an unquoted cell are removed. Line
+                breaks, also FileMaker's vertical tab, become LF. In a cell of notes, a JSON array stays
+                as it is, an object or text is wrapped in one, and FileMaker's repetitions become
+                several texts.
+
+                An application's dates such as 02/11/2026 are all read in one order, the first of these:
+                  1. that of --date-order; a file that fits only another is refused
+                  2. the one that a row's start_time_utc shows for that row, as in an export
+                  3. the only one that all dates fit, as with 24/11/2026
+                  4. the application's date_order, if somebody has set it
+                  5. the one that puts the newest ambiguous date within two days of now
+                Otherwise the file is refused. On a pipe the dates so far decide, and the import stops
+                if later ones disprove that. To correct misread times, import the file again with
+                --date-order or --time-zone, and without --checkpoint. Changed events get a new
+                revision.
+
+                If nothing names an application, events are recorded without one, with a warning. No
+                application's token sees them; to move them, erase them and use --anew.
+
+                A checkpoint knows the text that was read by its length and checksum. A file that has
+                grown or moved continues, and an incomplete last event is read again. Any other file
+                begins at line 1. So does every file after a restore, unless --from-line names a later
+                line; the checkpoint then stays unchanged. Files rotated away since the backup need an
+                import of their own. After changing --columns or the like, use --from-line 1 to send
+                earlier lines again.
+
+                After a log is rotated, import the old file once more before the new one, with the same
+                --checkpoint, so that its last lines are not missed.
+
+                A refused, broken or oversized event does not stop the others. Exits with 1 if events
+                were refused, the file cannot be read, or the cluster was restored meanwhile, and with 3
+                if it gave up. With --json, not_recorded counts the events that were given up, and
+                next_line is the --from-line at which to continue. Later lines may be recorded already;
+                the summary counts them, and sending them again is safe.
                 """,
             flags: Flag.connection + [
                 Flag.wait,

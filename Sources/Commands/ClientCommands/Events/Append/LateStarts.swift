@@ -2,7 +2,8 @@
 ///
 /// It goes by the file alone, so a repeated or resumed copy finds the same rows.
 struct LateStarts {
-    /// Rows that are remembered. For further ones only the server's receipts tell.
+    /// Rows of a CSV file among which `append --copy` finds late starts. For further ones only the server's
+    /// receipts tell.
     private static let rowLimit: Int = 4_000_000
 
     /// The hash of the start time of each stopped event, by the hash of its id.

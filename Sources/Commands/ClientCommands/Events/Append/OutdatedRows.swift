@@ -22,7 +22,8 @@ struct OutdatedRows {
         var byteCount: Int { content.count + 256 }
     }
 
-    /// Beyond this a copy posts its entries early, and another import stops counting.
+    /// Bytes of rows that `append --copy` has yet to make current. It then posts them early, and a repeated
+    /// copy can add revisions. Any other import stops counting.
     private static let byteLimit: Int = 256 << 20
 
     private let isCopy: Bool

@@ -10,8 +10,11 @@ package import Times
 /// A day must match both day fields if one of them begins with `*`, and otherwise either. If minute or
 /// hour begins with `*`, it is due whenever clocks show a matching time: twice in a repeated hour and
 /// not in a skipped one. Otherwise it is due once: in the first of two hours, or at the end of the gap.
+///
+/// It follows cronsim 2.9, except next to clock changes, where cronsim can go back in time, miss a
+/// match or never return. A test settles those cases by walking through every minute.
 package struct CronExpression: Equatable, Sendable {
-    /// How far `firstDue` looks. February 29 falls on each weekday within 40 years.
+    /// Years in which a cron expression's next due time is sought. February 29 falls on each weekday within 40.
     package static let horizonYears: Int = 50
 
     private static let abbreviations: KeyValuePairs<String, String> = [

@@ -7,6 +7,8 @@ struct IntervalSearch {
     /// The latest distances between runs from which the interval is taken.
     private static let sampleSize: Int = 48
     private static let shortestSeconds: Int = 5
+    /// The share of the distances that sets their spread.
+    private static let spreadPercent: Int = 35
 
     private let times: RunTimes
     private let first: Int
@@ -42,6 +44,7 @@ struct IntervalSearch {
         let fromEnds: [Int] = sample.compactMap { index in
             times.end(index).map { times.starts[index + 1] - $0 }
         }
+        guard Self.mayBeRegular(fromStarts) || Self.mayBeRegular(fromEnds) else { return nil }
         var usual: (seconds: Int, spread: Int) = Self.usual(fromStarts)
         var durations: IntervalPattern.Durations?
         if usual.spread > 1, fromEnds.count * 4 >= sample.count * 3 {
@@ -61,6 +64,19 @@ struct IntervalSearch {
         tolerance = min(max(6 * usual.spread, 300), 30 * Seconds.minute, pattern.period * 2 / 5)
     }
 
+    /// False only if the spread of the distances exceeds 15 minutes; far cheaper than `usual`. A smaller
+    /// spread needs `spreadPercent` of them within 1,200 seconds, and so in two adjacent buckets of 2,048.
+    private static func mayBeRegular(_ distances: [Int]) -> Bool {
+        var counts = [Int](repeating: 0, count: 64)
+        for distance in distances {
+            for bucket in (distance >> 11)...(distance >> 11) + 1 {
+                counts[bucket & 63] += 1
+                if counts[bucket & 63] * 100 >= distances.count * spreadPercent { return true }
+            }
+        }
+        return false
+    }
+
     /// The usual distance, and how far from it distances typically are. Extra runs split distances, so
     /// the upper quartile is tried beside the median.
     private static func usual(_ distances: [Int]) -> (seconds: Int, spread: Int) {
@@ -68,7 +84,7 @@ struct IntervalSearch {
         func around(_ percent: Int) -> (seconds: Int, spread: Int) {
             let center: Int = values.percentile(percent) ?? 0
             var deviations: [Int] = distances.map { abs($0 - center) }
-            return (center, (deviations.percentile(35) ?? 0) * 3 / 2)
+            return (center, (deviations.percentile(spreadPercent) ?? 0) * 3 / 2)
         }
         let median: (seconds: Int, spread: Int) = around(50)
         guard median.spread * 50 > median.seconds else { return median }

@@ -3,6 +3,9 @@ import Times
 
 /// Looks for a `WeeklyPattern` in the runs from one on, by one clock.
 struct WeeklySearch {
+    /// The share of the runs that a pattern has to explain, unless they span weeks.
+    private static let usualPercent: Int = 60
+
     private let times: RunTimes
     private let first: Int
     private let clock: WallClock
@@ -36,9 +39,11 @@ struct WeeklySearch {
         (self.times, self.first, self.clock) = (times, first, clock)
         readings = clock.readings(at: times.starts[first...])
         clusters = TimeClusters(readings)
-        guard clusters.memberCount >= max(Attendance.leastHits, readings.count / 10) else {
-            return nil
-        }
+        // A pattern explains no runs outside the clusters, so most searches end before the table.
+        let percent: Int = Self.isLong(times, from: first) ? 10 : Self.usualPercent
+        guard clusters.memberCount >= Attendance.leastHits,
+            clusters.memberCount * 100 >= readings.count * percent
+        else { return nil }
         table = SlotTable(clusters, readings: readings)
     }
 
@@ -141,9 +146,14 @@ struct WeeklySearch {
 
     /// Among many other runs, only weeks of punctual ones are no coincidence.
     private func explainsEnough(_ explained: Int, rows: Int, jitter: Int, hits: Int) -> Bool {
-        let isLong: Bool = times.last - times.starts[first] >= 20 * Seconds.day
-        let percent: Int = !isLong || rows > 12 ? 60 : jitter > 120 ? 50 : hits >= 15 ? 10 : 20
+        let isLong: Bool = Self.isLong(times, from: first)
+        let percent: Int =
+            !isLong || rows > 12 ? Self.usualPercent : jitter > 120 ? 50 : hits >= 15 ? 10 : 20
         return explained * 100 >= readings.count * percent
+    }
+
+    private static func isLong(_ times: RunTimes, from first: Int) -> Bool {
+        times.last - times.starts[first] >= 20 * Seconds.day
     }
 
     /// Then nothing has changed: a script that often skips its time has merely had a good stretch.

@@ -13,7 +13,8 @@ package enum HostKeys {
     package static let dataVariable: String = "DAYBOOK_DATA"
     package static let targetKeyVariable: String = "DAYBOOK_TARGET_KEY"
     package static let settingsVariable: String = "DAYBOOK_SERVE_SETTINGS"
-    /// A larger file is left out, and named in the bundle.
+    /// Bytes of a file of keys or settings that goes to a bucket. A larger one is left out, and named in the
+    /// bundle.
     private static let fileBytes: Int = 1 << 20
 
     static var dataDirectory: String {

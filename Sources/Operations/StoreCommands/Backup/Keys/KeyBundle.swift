@@ -17,7 +17,7 @@ package struct KeyBundle: Equatable, Sendable {
     package static let variables: String = "variables"
     /// Why files were left out, a line each.
     package static let omissions: String = "omissions"
-    /// Bytes of a sealed bundle. A larger one is neither written nor read.
+    /// Bytes of all keys and settings in a bucket. A larger bundle is neither written nor read.
     static let byteLimit: Int = 16 << 20
 
     private static let header: [UInt8] = .init("daybook-keys-1\n".utf8)

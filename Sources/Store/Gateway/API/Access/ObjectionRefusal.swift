@@ -11,7 +11,7 @@ extension Refusal {
         case .permission: self.init(.permissionDenied)
         case .beyondAuthor where change.isOfHolds:
             self.init(
-                .permissionDenied, "You reach only the events and holds of your own application.")
+                .permissionDenied, "Your scope is only your own application's events and holds.")
         case .beyondAuthor:
             self.init(
                 .permissionDenied, "It would give, or touch, permissions that its author lacks.")
@@ -53,7 +53,7 @@ extension Refusal {
                 "from", .notAllowed,
                 "a subscription with removals cannot move forward, because it would skip erasures")
         case .unknownMonitor: self = Self.fault("name", .unknownID, "no such monitor")
-        case .unknownQuietTime: self = Self.fault("id", .unknownID, "no such quiet time")
+        case .unknownQuietTime: self = Self.fault("id", .unknownID, "no such maintenance window")
         case .unknownTarget: self = Self.fault("name", .unknownID, "no such target")
         case .otherKey: self = Self.fault("secret", .conflict, "encrypted with another key")
         case .malformed: self = Self.fault("rules", .unrecognized, "rules that can be read")

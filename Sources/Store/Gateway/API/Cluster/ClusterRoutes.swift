@@ -72,17 +72,19 @@ enum ClusterRoutes {
         permission: ("cluster", "backup"),
         query: [
             .query("node", .number(UInt64(UInt32.max)), "the node whose files are read"),
-            .query("piece", .words(["manifest", "state", "digests", "chunk"]), "what to read"),
+            .query(
+                "piece", .words(["manifest", "state", "digests", "chunk"]),
+                "which part of the archive to read"),
             .sequence("index", "the segment's first index, or the index of the SEAL entry"),
             .query(
                 "generation", .number(UInt64(UInt32.max)), "how often the segment was compacted"),
-            .query("chunk", .number(UInt64(UInt32.max)), "the chunk's number"),
+            .query("chunk", .number(UInt64(UInt32.max)), "which 64 KiB of the segment, from 0"),
         ], response: .media("application/octet-stream")
-    ) { request, _, _, _ throws(Refusal) in
-        try fetch(request.query)
+    ) { request, bytes, _, _ throws(Refusal) in
+        try fetch(request.query, asFrame: request.head.preference("zstd-frame", in: bytes) != nil)
     }
 
-    private static func fetch(_ query: NativeQuery) throws(Refusal) -> RequestPlan {
+    private static func fetch(_ query: NativeQuery, asFrame: Bool) throws(Refusal) -> RequestPlan {
         var faults: [ParameterFault] = []
         /// 0 if it is absent or invalid.
         func number(_ name: StaticString, _ limit: UInt64) -> UInt64 {
@@ -101,6 +103,7 @@ enum ClusterRoutes {
         case "manifest": item = .manifest
         case "state": item = .stateTable(index)
         case "digests": item = .chunkDigests(segment)
+        case "chunk" where asFrame: item = .frame(segment, number: chunk)
         case "chunk": item = .chunk(segment, number: chunk)
         default:
             faults.append(

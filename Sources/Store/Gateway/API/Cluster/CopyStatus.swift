@@ -43,7 +43,10 @@ package enum CopyStatus {
                 text.sample(BackupStatus.label(showsNames ? copy.name : "\(number)"), value)
             }
         }
-        gauge("daybook_cluster_copy_age_seconds", "Age of the oldest event that the copy lacks.") {
+        gauge(
+            "daybook_cluster_copy_age_seconds",
+            "Age of the oldest event that the copy lacks. Missing while unknown."
+        ) {
             $0.ageSeconds
         }
         gauge("daybook_cluster_copy_failed", "Whether the writer's last attempt failed.") {

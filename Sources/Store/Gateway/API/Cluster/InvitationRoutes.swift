@@ -150,7 +150,7 @@ enum InvitationRoutes {
         guard let secrets = state.hostSecrets else {
             throw Refusal(
                 .permissionDenied,
-                "This server takes no invitations. `daybook host invite` sets one up for them.")
+                "This server accepts no invitations. `daybook host invite` sets one up for them.")
         }
         do { return try file(secrets) } catch {
             throw Refusal(.permissionDenied, "The inviting host cannot read its files: \(error)")

@@ -11,7 +11,7 @@ enum RecoveryRoutes {
     private static let sequences: ClosedRange<Int64> = 0...(.max >> 1)
 
     static let record: Route = .init(
-        [.post], "/v1/cluster/recoveries", summary: "Record a recovery from replaced stores",
+        [.post], "/v1/cluster/recoveries", summary: "Record a recovery from old data directories",
         permission: ("cluster", "settings"), body: .parameters,
         parameters: [
             .required(.from, .integer), .required(.until, .integer),

@@ -41,18 +41,20 @@ enum TopologyEncoder {
             topology.unreachedLeader == nil ? 0 : 1)
         text.metric(
             "daybook_cluster_survives_node_loss", "gauge",
-            "Whether events are still taken after the loss of any one node.")
+            "Whether events are still accepted after the loss of any one node. Missing while unknown."
+        )
         if let survives = topology.tolerance.survives { text.sample("", survives ? 1 : 0) }
         let members = topology.members.map(\.id)
         text.metric(
-            "daybook_member_answers_leader", "gauge", "Whether the leader gets its responses.")
+            "daybook_member_answers_leader", "gauge",
+            "Whether the leader gets its responses. Missing without a leader.")
         for id in members {
             guard let answers = topology.answersLeader(id) else { continue }
             text.sample("{node=\"\(id)\"}", answers ? 1 : 0)
         }
         text.metric(
             "daybook_member_no_progress_seconds", "gauge",
-            "How long the member has lagged without progress.")
+            "How long the member has lagged without progress. Missing without a leader.")
         for id in members {
             guard let milliseconds = topology.stalledMilliseconds(id) else { continue }
             text.sample("{node=\"\(id)\"}", UInt64(milliseconds / 1_000))
@@ -76,6 +78,8 @@ enum TopologyEncoder {
     }
 
     private static func beginLinks(_ text: inout Exposition) {
-        text.metric("daybook_node_hears_peer", "gauge", "Whether the peer's frames arrive.")
+        text.metric(
+            "daybook_node_hears_peer", "gauge",
+            "Whether the peer's frames arrive. Missing while unknown.")
     }
 }

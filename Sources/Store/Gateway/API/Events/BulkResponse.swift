@@ -2,8 +2,8 @@
 
 /// The response to a bulk post, held back until every event is decided.
 package struct BulkResponse: Sendable {
-    /// Bytes of lines about failed events, which can be a hundred times longer than what was sent.
-    /// Further lines are only counted.
+    /// Bytes of a bulk response's lines about failed events, which can be a hundred times longer than what was
+    /// sent. Further lines are only counted.
     package static let failureBytes: Int = 4 * 1_024 * 1_024
     /// Bytes of all lines while memory is short.
     package static let bodyBytesWhenShort: Int = 64 * 1_024

@@ -148,7 +148,7 @@ struct EventParsing {
         _ = kept.collect(set, bytes, isShortened: true)
         if addKeptNotes(&set) { return }
         fault(
-            .notes, .tooLong, "\(Limits.notesBytes) bytes at most, with the members kept as notes")
+            .notes, .tooLong, "\(Limits.notesBytes) bytes at most, with the fields kept as notes")
     }
 
     private mutating func addKeptNotes(_ set: inout ParameterSet) -> Bool {

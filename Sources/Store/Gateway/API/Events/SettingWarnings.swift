@@ -6,6 +6,9 @@ package import Records
 /// Notices events that suggest a wrong time zone or date order in their application's settings.
 ///
 /// A warning is reported to the leader, and comes back to every gateway with the directory.
+///
+/// The gateway itself sees only its own posts, and may restart. A report names the settings that it
+/// used, and is void if they have changed.
 package struct SettingWarnings {
     /// Not reported yet.
     private var pending: [SettingWarning] = []

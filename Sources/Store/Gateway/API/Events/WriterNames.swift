@@ -142,9 +142,10 @@ package struct WriterNames {
         return .user(user, isInScope: isInScope ?? false)
     }
 
-    /// The name of the writer of a record that concerns the whole cluster.
-    func name(of id: Range<Int>, in bytes: Span<UInt8>) -> String? {
-        key(of: id, application: 0..<0, in: bytes).map(name(of:))
+    /// The name of a record's writer. Without `application`, the record concerns the whole cluster.
+    func name(of id: Range<Int>, application: Range<Int> = 0..<0, in bytes: Span<UInt8>) -> String?
+    {
+        key(of: id, application: application, in: bytes).map(name(of:))
     }
 
     private func name(of key: Key) -> String {

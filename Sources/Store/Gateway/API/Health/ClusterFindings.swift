@@ -5,7 +5,7 @@ package enum ClusterFindings {
     package static func appendMetric(_ findings: [Finding], to output: inout [UInt8]) {
         var text = Exposition()
         text.metric(
-            "daybook_findings", "gauge", "Findings of this kind that `daybook doctor` reports.")
+            "daybook_findings", "gauge", "Problems of this kind that `daybook doctor` reports.")
         for kind in FindingKind.allCases.map(\.rawValue) {
             text.sample("{finding=\"\(kind)\"}", findings.count { $0.name == kind })
         }

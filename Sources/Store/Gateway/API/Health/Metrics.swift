@@ -61,7 +61,9 @@ package struct GatewayMetrics: Sendable {
         to output: inout [UInt8]
     ) {
         var text = Exposition()
-        text.metric("daybook_gateway_requests_total", "counter", "Requests answered, by status.")
+        text.metric(
+            "daybook_gateway_requests_total", "counter",
+            "Requests answered, by status. A replay or bulk request counts as one.")
         for (status, count) in requestsByStatus.enumerated() where count > 0 {
             text.sample("{status=\"\(status)\"}", count)
         }
@@ -111,7 +113,7 @@ package struct GatewayMetrics: Sendable {
     private func histogram(_ text: inout Exposition) {
         text.metric(
             "daybook_gateway_append_duration_seconds", "histogram",
-            "From an event's admission to its acknowledgement.")
+            "From an event's admission to its acknowledgement. Bulk requests are left out.")
         var total: UInt64 = 0
         for (place, bound) in Self.bounds.enumerated() {
             total += latencyCounts[place]
@@ -130,9 +132,12 @@ package struct GatewayMetrics: Sendable {
             "daybook_cluster_has_leader", "gauge", "Whether a node leads and serves.",
             leader == nil ? 0 : 1)
         text.one(
-            "daybook_cluster_disks_full", "gauge", "Whether events are refused for want of room.",
+            "daybook_cluster_disks_full", "gauge",
+            "Whether events are refused for lack of free space.",
             ClusterStatus.disksAreFull(nodes) ? 1 : 0)
-        text.metric("daybook_node_up", "gauge", "Whether the gateway hears the node.")
+        text.metric(
+            "daybook_node_up", "gauge",
+            "Whether the gateway hears the node. A silent node has no other metric.")
         for node in nodes { text.sample("{node=\"\(node.id)\"}", node.status == nil ? 0 : 1) }
         members(nodes, leader, &text)
         TopologyEncoder.appendMetrics(ClusterTopology(nodes), to: &text)
@@ -145,18 +150,22 @@ package struct GatewayMetrics: Sendable {
     ) {
         let status = nodes.first { $0.id == leader }?.status
         let members = status?.members ?? []
-        text.metric("daybook_member_voter", "gauge", "1 for a voter, 0 for a learner.")
+        text.metric(
+            "daybook_member_voter", "gauge",
+            "1 for a voter, 0 for a learner. Missing without a leader.")
         for member in members {
             text.sample("{node=\"\(member.id)\"}", member.role == .voter ? 1 : 0)
         }
         text.metric(
-            "daybook_member_lag_entries", "gauge", "Entries that the member has not on disk.")
+            "daybook_member_lag_entries", "gauge",
+            "Entries that the member lacks on disk. Missing until the present leader has heard it.")
         for member in members where member.durable > .zero {
             let last = status?.lastIndex.value ?? 0
             text.sample("{node=\"\(member.id)\"}", last - min(member.durable.value, last))
         }
         text.metric(
-            "daybook_member_disk_went_back", "gauge", "1 for a disk that forgot what it had.")
+            "daybook_member_disk_went_back", "gauge",
+            "1 for a disk that forgot what it had. Missing without a leader.")
         for member in members {
             text.sample("{node=\"\(member.id)\"}", member.isDistrusted ? 1 : 0)
         }

@@ -51,11 +51,12 @@ package struct MonitorMetrics: Sendable {
             isCurrent ? 1 : 0)
         text.metric(
             "daybook_gateway_monitors_lag_seconds", "gauge",
-            "Time since the evaluation last had every event.")
+            "Time since the evaluation last had every event. Only the evaluating gateway reports it."
+        )
         if let lagSeconds { text.sample("", lagSeconds) }
         text.metric(
             "daybook_gateway_monitors_lag_events", "gauge",
-            "Events that the evaluation has not read.")
+            "Events that the evaluation has not read. Only the evaluating gateway reports it.")
         if isEvaluating { text.sample("", logEnd.value - min(position.value, logEnd.value)) }
         text.one(
             "daybook_gateway_monitors_loading", "gauge",

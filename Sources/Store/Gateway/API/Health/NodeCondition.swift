@@ -38,10 +38,12 @@ package struct NodeCondition: Sendable {
     ) -> [UInt8] {
         var text = Exposition()
         text.one(
-            "daybook_node_healthy", "gauge", "1 while /health answers 200.",
+            "daybook_node_healthy", "gauge",
+            "1 while /health answers 200. Only the node itself reports it.",
             troubles(now: now).isEmpty ? 1 : 0)
         text.one(
-            "daybook_node_leads", "gauge", "1 while it leads and serves.",
+            "daybook_node_leads", "gauge",
+            "1 while it leads and serves. Only the node itself reports it.",
             absence == nil && status?.serves == true ? 1 : 0)
         NodeMetrics.append(status.map { [$0] } ?? [], to: &text)
         if let status { TopologyEncoder.appendLinks(of: status, to: &text) }

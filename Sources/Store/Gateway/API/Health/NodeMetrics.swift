@@ -66,7 +66,7 @@ enum NodeMetrics {
         text.metric("daybook_node_disk_free_bytes", "Bytes that may still be written.") {
             $0.disk.free
         }
-        text.metric("daybook_node_disk_watermark_bytes", "Below it no events are taken.") {
+        text.metric("daybook_node_disk_watermark_bytes", "Below it events are refused.") {
             $0.disk.watermark
         }
         text.metric("daybook_node_disk_low", "1 while less is free than the watermark.") {
@@ -79,7 +79,9 @@ enum NodeMetrics {
 
     /// Nodes that do not report it get no samples.
     private static func appendSpace(to text: inout NodeText) {
-        text.exposition.metric("daybook_node_disk_used_bytes", "gauge", "Its files, by part.")
+        text.exposition.metric(
+            "daybook_node_disk_used_bytes", "gauge",
+            "The node's files, by part. The parts add up to what du says.")
         for status in text.nodes {
             for part in status.space?.parts ?? [] {
                 text.exposition.sample(
@@ -155,7 +157,8 @@ enum NodeMetrics {
         }
         text.metric("daybook_node_holds", "Legal holds.") { UInt64($0.compaction.holds) }
         text.metric(
-            "daybook_node_events_compacted_total", "Events that it took away.", type: "counter"
+            "daybook_node_events_compacted_total",
+            "Events that compaction removed, including erased and expired ones.", type: "counter"
         ) {
             $0.compaction.total.compacted &+ $0.compaction.total.erased
                 &+ $0.compaction.total.expired

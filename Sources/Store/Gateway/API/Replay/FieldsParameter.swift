@@ -4,7 +4,7 @@ import Records
 enum FieldsParameter {
     static let native: NativeParameter = .query(
         "fields", .text,
-        "only these members of audit events, with commas; `posted` stands for those of a post")
+        "only these fields of audit events, with commas; `posted` stands for those of a post")
 
     /// nil without the parameter. The error does not quote the unknown name, which may be a secret.
     static func read(

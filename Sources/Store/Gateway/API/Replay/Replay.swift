@@ -12,6 +12,13 @@ package import Records
 // - after the action that finishes the request, no input has any effect
 
 /// A response that is read from the log slice by slice: a replay, a page of a subscription, an export.
+///
+/// A followed stream never moves to a follower, which may not have applied an erasure that the leader
+/// has acknowledged.
+///
+/// A subscription's page starts at the position in the gateway's directory, which may lag. The leader
+/// sends the directory's changes before the first slice, so the page is planned again, once, if they
+/// show another position or lease. A gateway that is current pays no further round trip.
 package struct Replay: GatewayReader {
     enum Phase: Equatable {
         /// Reading backwards, for `newest`.
@@ -275,6 +282,7 @@ package struct Replay: GatewayReader {
             output.announceExpiry(cursor, now: now, &actions)
             if startsAtEnd, rows.isEmpty { output.announce(cursor, now: now, &actions) }
         }
+        guard !output.form.isParquet else { return write(part: rows, now, state, &actions) }
         let named: [UInt8] =
             output.form.omitsNames
             ? rows : WriterNames.named(rows, for: access.credential, now: now, state)
@@ -287,6 +295,19 @@ package struct Replay: GatewayReader {
         if cursor.isFinished || output.form.isOver(isAtEnd: head.next >= head.end, now: now) {
             complete(now, &actions)
         }
+    }
+
+    private mutating func write(
+        part: [UInt8], _ now: Instant, _ state: GatewayState, _ actions: inout [ExchangeAction]
+    ) {
+        let names: WriterNames? =
+            output.form.omitsNames ? nil : WriterNames(for: access.credential, now: now, state)
+        if let reason = output.write(part: part, names, now: now, &actions) {
+            let message = "broke off a Parquet export"
+            actions.append(.log(isError: true, message, fields: [("reason", "\(reason)")]))
+            return fail(Refusal(.applicationCrash), &actions)
+        }
+        if cursor.isFinished { complete(now, &actions) }
     }
 
     private mutating func begin(_ head: RowsHead, _ now: Instant, _ actions: inout [ExchangeAction])
@@ -305,7 +326,8 @@ package struct Replay: GatewayReader {
         if cursor.range.filter.wantsRemovals { headers.append(RemovalsParameter.header) }
         if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
         let stream = StreamHead(
-            contentType: output.form.contentType, headers: headers, codingIndex: stale.count,
+            contentType: output.form.contentType, headers: headers,
+            codingIndex: output.form.isParquet ? nil : stale.count,
             waitsForEvents: follows)
         actions.append(.begin(stream))
     }

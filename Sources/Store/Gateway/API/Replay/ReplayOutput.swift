@@ -1,3 +1,4 @@
+import Compression
 import ExportFormat
 import JSON
 import PeerWire
@@ -37,6 +38,23 @@ struct ReplayOutput: Sendable {
         return nil
     }
 
+    /// Writes a `ParquetPart`. Returns why the file cannot be continued, or nil.
+    mutating func write(
+        part: [UInt8], _ names: WriterNames?, now: Instant, _ actions: inout [ExchangeAction]
+    ) -> StaticString? {
+        var failure: StaticString?
+        let name: EventExport.WriterName = {
+            names?.name(of: $0, application: $1, in: part.span) ?? ""
+        }
+        let bytes: [UInt8] = form.writtenToExport {
+            failure = $0.append(
+                part: part.span, name: name, compress: Zstandard().compress, to: &$1)
+        }
+        actions.append(.countReplayed(bytes: part.count))
+        send(bytes, now: now, &actions)
+        return failure
+    }
+
     /// Tells a client of Server-Sent Events how far the log was read.
     mutating func announce(_ cursor: ReplayCursor, now: Instant, _ actions: inout [ExchangeAction])
     {
@@ -66,7 +84,9 @@ struct ReplayOutput: Sendable {
         guard now.nanoseconds(since: sentAt) >= StreamForm.aliveNanoseconds,
             let sign = form.signOfLife
         else { return }
-        send(position(cursor) + sign, now: now, &actions)
+        let bytes: [UInt8] =
+            form.isParquet ? form.writtenToExport { $0.keepAlive(&$1) } : position(cursor) + sign
+        send(bytes, now: now, &actions)
     }
 
     mutating func writeEnding(

@@ -24,7 +24,9 @@ enum ReplayRoutes {
             .query(
                 "removals", .flag, "add rows that say which events to delete from a copy"),
             .query("keep_alive", .flag, "send an empty line after 15 seconds of silence"),
-            .query("format", .words(["ndjson", "cloudevents"]), "the format of the rows"),
+            .query(
+                "format", .words(["ndjson", "cloudevents"]),
+                "ndjson by default; cloudevents wraps each row in a CloudEvent"),
             FieldsParameter.native, .after, .stale,
         ], options: [.streaming, .staleWithoutLeader],
         response: .media("application/x-ndjson") + .media("text/event-stream"), extraStatuses: [204]

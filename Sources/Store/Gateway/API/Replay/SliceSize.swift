@@ -4,6 +4,8 @@ import Records
 /// so large ones are faster. But a receipt waits behind a slice, and a slow client leaves it in memory.
 ///
 /// The size grows by half with each slice that the client takes, and starts again after each post.
+///
+/// With gzip it stays small, because posts wait while a slice is compressed.
 struct SliceSize: Sendable {
     static let byteLimit: UInt32 = 512 * 1_024
     /// A slice that takes longer halves the size: on such a link it would hold up receipts.

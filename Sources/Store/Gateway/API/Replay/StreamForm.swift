@@ -78,12 +78,30 @@ package struct StreamForm: Sendable {
     }
 
     /// Bytes that it keeps until there are more.
-    package var heldBytes: Int { archive?.heldBytes ?? 0 }
+    package var heldBytes: Int {
+        if case .export(let export) = content { export.heldBytes } else { archive?.heldBytes ?? 0 }
+    }
+
+    /// Whether nodes send it compressed pages instead of rows.
+    var isParquet: Bool {
+        if case .export(let export) = content { export.format == .parquet } else { false }
+    }
+
+    /// Applies `change` to the export, and returns the bytes that it adds to the file.
+    mutating func writtenToExport(_ change: (inout EventExport, inout [UInt8]) -> Void) -> [UInt8] {
+        guard case .export(var export) = content else { return [] }
+        var output: [UInt8] = []
+        // Taken out meanwhile, so that what it holds is not copied.
+        content = .rows
+        change(&export, &output)
+        content = .export(export)
+        return output
+    }
 
     /// Whether it has rows, and no ending with counts.
     var isBare: Bool { if case .rows = content { true } else { false } }
 
-    /// False if its bytes may depend on where slices end, like the parts of a tar, or the removals that a
+    /// False if its contents may depend on where slices end, like the parts of a tar, or the removals that a
     /// full table counts.
     var ignoresSliceEnds: Bool {
         switch content {
@@ -178,7 +196,7 @@ package struct StreamForm: Sendable {
     /// The rows in this form; each ends with a line feed. `cluster`: its public name.
     package mutating func written(_ rows: [UInt8], cluster: Identifier) -> [UInt8] {
         var output: [UInt8] = []
-        output.reserveCapacity(rows.count)
+        if !isBare { output.reserveCapacity(rows.count) }
         // Taken out meanwhile, so that what it holds is not copied.
         let taken = content
         content = .rows

@@ -22,6 +22,10 @@ package struct Follower: Sendable {
 
 /// Reads the end of the log once for all following readers of a loop, and answers their requests in
 /// place of a node. A reader is told nothing while nothing concerns it.
+///
+/// Equal filters share one test, and an index finds those that may accept a record. A reader still asks
+/// a node while it is slow, and for what only a node can decide: removed events, and administrative
+/// events under the reach `own`.
 package struct TailReader {
     package enum Action: Sendable {
         /// Ask the cluster, for this reader itself or for one that has to read alone.

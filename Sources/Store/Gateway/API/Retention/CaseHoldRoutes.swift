@@ -11,7 +11,7 @@ enum CaseHoldRoutes {
     static let all: [Route] = [list, add, count, remove]
 
     private static let name: NativeParameter = .path(
-        "name", of: .keptByNodes, "the hold's, percent-encoded")
+        "name", of: .keptByNodes, "the name of the case, percent-encoded")
 
     static let list: Route = .init(
         [.get, .head], "/v1/case-holds", summary: "List the legal holds for cases",

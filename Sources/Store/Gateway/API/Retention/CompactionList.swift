@@ -5,6 +5,7 @@ import Records
 
 /// Lists compaction runs, newest first, from the administrative events of their starts and ends.
 struct CompactionList: BufferedReader {
+    /// The largest `limit` of a page of compactions.
     static let runLimit: UInt64 = 1_000
 
     private let reader: Credential

@@ -92,7 +92,7 @@ struct ErasureQuery {
 
     static let listingParameters: [NativeParameter] = [
         .query("q", .text, "the query of the plan"),
-        .query("query_time", .time, "the query_time of the plan"),
+        .query("query_time", .time, "the moment that the plan's response names"),
         .query("part", .number(UInt64(UInt16.max)), "the number of a part of the plan"),
         .sequence("from", "the first sequence"),
         .sequence("until", "stop before this sequence, which also decides the newest revisions"),

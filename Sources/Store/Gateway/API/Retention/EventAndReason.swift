@@ -3,7 +3,7 @@ import Records
 
 /// The parameters of an erasure or a legal hold.
 struct EventAndReason {
-    /// Bytes of a reason. More is `too long`.
+    /// Bytes of the reason for a hold or an erasure. More is `too long`.
     static let reasonBytes: Int = 1_000
     static let parameters: [RouteParameter] = [
         .required(.uniqueID, .text(Limits.shortStringBytes)),

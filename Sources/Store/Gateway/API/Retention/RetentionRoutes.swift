@@ -57,7 +57,7 @@ enum RetentionRoutes {
         [.get, .head], "/v1/compactions/warnings", summary: "List what to know before a compaction",
         permission: nil,
         query: [
-            .query("policy", .text, "the compaction's; latest by default"),
+            .query("policy", .text, "the policy of the planned compaction; latest by default"),
             .sequence(
                 "rewritten_bytes", "the preview's bytes_after of the segments that lose revisions"),
             .sequence("freed_bytes", "the bytes by which the data would shrink"),

@@ -6,13 +6,14 @@ import Records
 
 /// The next events of a subscription, as one JSON object.
 package struct EventPage: Sendable {
-    /// The most rows of a page without `limit`, and with it.
+    /// Rows of a subscription's page without `limit`.
     static let defaultSize: Int = 1_000
+    /// The largest `limit` of a subscription's page.
     static let largestSize: Int = 10_000
-    /// The most bytes of rows. The row that would exceed it begins the next page. A reader needs
-    /// about seven times as much memory for a page, and should stay under 100 MB.
+    /// Bytes of rows in a subscription's page. The row that would exceed it begins the next page. A reader
+    /// needs about seven times as much memory, and should stay under 100 MB.
     static let byteLimit: Int = 8 * 1_024 * 1_024
-    /// Seconds: a lease is good for that long when a page is asked for.
+    /// Seconds of `wait` for a subscription's page. A lease is good for that long after the request.
     static let longestWait: UInt64 = 30
 
     static let schema: Schema = .named(

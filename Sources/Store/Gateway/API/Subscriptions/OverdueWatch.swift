@@ -13,6 +13,9 @@ package import Records
 // 5. A subscription whose conditions cannot be parsed is stuck, so any revision in its reach counts.
 
 /// Finds the subscriptions whose oldest unread revision is more than a day old.
+///
+/// Positions alone cannot show that, because a reader may select none of the later events. The demo
+/// does not look: nobody reads its subscription.
 package struct OverdueWatch: Sendable {
     private static let patienceMicroseconds: Int = 86_400 * 1_000_000
     /// A compaction or an erasure may have removed the unread revision meanwhile.

@@ -94,7 +94,7 @@ enum SubscriptionRoutes {
     // MARK: What the routes share
 
     private static let name: NativeParameter = .path(
-        "name", of: .subscription, "the subscription's name")
+        "name", of: .subscription, "the subscription, as it was named at its creation")
     private static let application: NativeParameter = .query(
         "application", .text, "its application, if that is not the token's")
 

@@ -36,7 +36,8 @@ package struct UnreadTimes: Sendable {
         ] {
             text.metric(
                 name, "gauge",
-                "The age of the oldest revision that a \(kind) has yet to get; 0 if there is none.")
+                "The age of the oldest revision that a \(kind) selects and has yet to get; 0 if there is none. Missing while unknown."
+            )
             for row in state.directory?.subscriptions ?? []
             where (row.sink != nil) == (kind == "sink") {
                 guard let age = view(of: row).ageSeconds else { continue }
@@ -53,7 +54,8 @@ package struct UnreadTimes: Sendable {
 struct UnreadSearch: GatewayReader {
     typealias Continuation = @Sendable (UnreadTimes, GatewayState) -> RequestPlan
 
-    /// Readers that it has not reached by then keep their marks, and go first the next time.
+    /// The search for the oldest unread revisions, in one list or scrape of the metrics. Readers that it has
+    /// not reached keep their marks, and go first the next time.
     private static let budgetNanoseconds: UInt64 = 1_000_000_000
 
     /// The next reader is the last.

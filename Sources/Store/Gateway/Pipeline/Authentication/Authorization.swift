@@ -133,7 +133,7 @@ package enum Authorization {
             throw Refusal(
                 .permissionDenied,
                 "\(permission.resource)/\(permission.action) concerns the events of all "
-                    + "applications, so the role needs the reach `all`.")
+                    + "applications, so the role needs the scope `all`.")
         }
         // An application's token needs this permission by name. If `*` sufficed, an application's
         // administrator, who can grant `*`, could suppress the cluster's alerts.

@@ -97,14 +97,14 @@ extension EventAccess {
         if use == .completeExport, reaches.contains(.own) {
             throw Refusal(
                 .permissionDenied,
-                "A complete export has the events of all applications, so it needs the reach `all`."
+                "A complete export has the events of all applications, so it needs the scope `all`."
             )
         }
         if use == .indexWithHistory, reaches == [.all, .own] {
             throw Refusal(
                 .permissionDenied,
                 "This search shows earlier revisions of all applications' events, so "
-                    + "audit_events_fmp/history needs the reach `all`.")
+                    + "audit_events_fmp/history needs the scope `all`.")
         }
         // The client may lose access to other applications while its request waits for events.
         if use == .subscription(.all), reaches.contains(.own) { throw .subscriptionOfAll }

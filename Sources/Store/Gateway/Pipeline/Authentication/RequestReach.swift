@@ -37,7 +37,7 @@ extension ObjectReach {
         case .subscription, .incident, .notification, .hold, .access, .clusterWide:
             reason = "This concerns other applications"
         }
-        throw Refusal(.permissionDenied, "\(reason), and you reach only your own.")
+        throw Refusal(.permissionDenied, "\(reason), and your scope is only your own application.")
     }
 }
 
@@ -45,5 +45,5 @@ extension Refusal {
     static let subscriptionOfAll: Refusal = .init(
         .permissionDenied,
         "This subscription has the events of all applications, so its readers need the "
-            + "reach `all`. With the reach `own` they would skip events unseen.")
+            + "scope `all`. With the scope `own` they would skip events unseen.")
 }

@@ -44,5 +44,5 @@ package struct NativeParameter: Sendable {
     static let stale: NativeParameter = .query(
         "stale", .flag, "what one node knows, without a majority; not together with after")
     static let uniqueID: NativeParameter = .path(
-        "unique_id", of: .keptByNodes, "the event's, percent-encoded")
+        "unique_id", of: .keptByNodes, "the id under which the event was posted, percent-encoded")
 }

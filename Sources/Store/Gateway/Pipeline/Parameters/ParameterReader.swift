@@ -3,7 +3,8 @@ import JSON
 
 /// Reads a request's parameters as its route declares them, and collects their errors.
 struct ParameterReader {
-    /// Bytes of a name, and of each text in an array other than `filters`. More is `too long`.
+    /// Bytes of a name, such as a user's or token's, and of each text in an array other than `filters`. More is
+    /// `too long`.
     static let nameBytes: Int = 255
 
     let route: Route

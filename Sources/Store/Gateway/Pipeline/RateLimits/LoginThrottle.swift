@@ -14,13 +14,13 @@ package struct LoginThrottle: Sendable {
     /// Runs a change of the throttle that several loops share, one change at a time.
     package typealias Access = @Sendable ((inout LoginThrottle) -> UInt64?) -> UInt64?
 
-    /// Failures of one e-mail address that cost no time.
+    /// Failed logins of one e-mail address at a gateway before delays begin.
     static let freeForEmail = 5
-    /// The same of one address, behind which many users may be.
+    /// Failed logins from one network address, which many users may share, before delays begin.
     static let freeForAddress = 20
-    /// The first delay.
+    /// The first delay after failed logins. It doubles with each further failure.
     static let firstDelayNanoseconds: UInt64 = 1_000_000_000
-    /// The longest one.
+    /// The longest delay after failed logins.
     static let longestDelayNanoseconds: UInt64 = 900_000_000_000
     /// Without attempts for so long, failures are forgotten.
     static let memoryNanoseconds: UInt64 = 3_600_000_000_000

@@ -8,6 +8,13 @@ package import Records
 // - an ended problem stays until each of its recipients has got its end
 
 /// Daybook's own lasting problems, and which recipients have heard of them.
+///
+/// The difference goes into the same queue as incidents, one message at a time. A new `FindingKind` is
+/// sent without further code; FindingRelations.swift lists the exceptions.
+///
+/// Findings are not incidents: they carry their text, and must be told when no lease can be had. No
+/// gateway owns one, because gateways see different things and have no identity across restarts. While
+/// all agree, nothing is written.
 package struct FindingBook: Equatable, Sendable {
     /// Rows. Beyond this many, the oldest ended one is forgotten; if all are open, new ones wait.
     package static let limit: Int = 1_000

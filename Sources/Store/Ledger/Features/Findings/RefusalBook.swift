@@ -6,6 +6,9 @@ package import Records
 // - a sender has at most one row, and no address displaces a row
 
 /// The refused posts of each sender, summed up from the reports of all gateways.
+///
+/// They are not administrative events, so a faulty client or a stranger takes no sequences, and the
+/// finding needs no read of the log.
 package struct RefusalBook: Equatable, Sendable {
     /// Rows of known senders. A further one replaces the one that was refused longest ago.
     package static let knownLimit: Int = 200

@@ -8,16 +8,18 @@ import Records
 /// Bounds of alerts after `MailReport.upgradeAlerts`. Quotas are for one rule and one
 /// `MailLimits.alertPeriod`.
 package enum AlertLimits {
-    /// Alerts of one script. More are not owed: a notification says so.
+    /// Alerts of one rule about one script in 10 minutes. Further ones are held back, with a notification.
     package static let ofScript: UInt32 = 100
-    /// Alerts of a rule after which only a script's first one is owed. A notification says so.
+    /// Alerts of one rule in 10 minutes after which only a script's first one is sent. A notification says so.
     package static let unrestricted: UInt32 = 300
-    /// Alerts of a rule. More are not owed.
+    /// Alerts of one rule in 10 minutes. Further ones are held back.
     package static let ofRule: UInt32 = 500
     /// Stops that are remembered at least. A start that arrives later than that is watched.
     package static let stops: Int = 10_000
-    /// Alerts that are owed to one chat target, and to all. More are not: a notification says so.
+    /// Alerts that wait for one chat target; twice as many with PagerDuty's resolves. Further ones are dropped,
+    /// with a notification.
     package static let owedToTarget: Int = 500
+    /// Alerts that wait for all chat targets. Further ones are dropped, with a notification.
     package static let owedToTargets: Int = 2_000
     /// Microseconds that a target can ask to be left alone. A longer `Retry-After` is cut.
     package static let longestPause: Int = 3_600 * 1_000_000

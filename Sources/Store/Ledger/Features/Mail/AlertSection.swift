@@ -3,6 +3,11 @@ package import Records
 
 // Invariant: nothing here adds a byte to a state table before an entry has `MailReport.upgradeAlerts`
 // or names a chat target, so older logs keep their digests.
+//
+// Logs must replay unchanged, so two reports of the leader turn on behaviour within rules 4. After
+// `upgradeAlerts`, alerts have a quota for each script, keep their watches across edits and remember
+// stops. After `countRuns`, the limit of 10,000 watched runs counts runs instead of pairs of run and
+// rule. Pairs keep a limit of 100,000, because each is a row of every state table.
 
 /// The gateway that sends to a chat target.
 struct TargetLease: Equatable, Sendable {

@@ -2,6 +2,17 @@ package import Records
 
 // The effects of log entries on mail. They are applied as directory changes, so that they also
 // reach gateways, which do not see events.
+//
+// All replicas must judge alike. Rules are stored as people wrote them, so a later release may extend
+// the grammar, but not change a rule's meaning. Other Unicode tables need new rules of the log. Times
+// are those of the log, so in an idle cluster the leader writes an empty entry when a run is overdue. A
+// restored cluster keeps the rules, and drops the mail and the watches.
+//
+// Rejected:
+// - Rules in files of each gateway: they can differ.
+// - A command from the gateway after the receipt: it is lost with the gateway.
+// - Rules checked by the leader alone: the result would have to be stored, though it follows from the
+//   log.
 
 extension Ledger {
     /// When time alone changes what mail is owed: the leader proposes an entry for it.

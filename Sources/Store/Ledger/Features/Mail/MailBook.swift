@@ -8,7 +8,7 @@ package import Records
 
 /// Bounds of mail.
 package enum MailLimits {
-    /// Mail that is owed at once. More is not: a notification says so.
+    /// Mails that wait for delivery. Further ones are dropped, with a notification.
     package static let owed = 1_000
     /// Notifications that are kept: the oldest read ones go first, then the oldest.
     package static let notifications = 500
@@ -16,14 +16,14 @@ package enum MailLimits {
     package static let alertsOfRule: UInt32 = 100
     /// Microseconds.
     package static let alertPeriod = 600 * 1_000_000
-    /// Runs at once that wait for their stop_time. Further ones are not watched: a notification
-    /// says so.
+    /// Runs that alert rules watch for their stop_time. Further ones are not watched, and a notification says
+    /// so.
     package static let watchedRuns: Int = 10_000
-    /// Pairs of such a run and a rule, likewise. Each is a row of the state table.
+    /// Pairs of a watched run and an alert rule, each a row of the snapshot. Further ones are not watched.
     package static let watches: Int = 100_000
     /// The same before `MailReport.countRuns`.
     package static let olderWatches: Int = 10_000
-    /// Microseconds after which mail that could not be handed over is given up.
+    /// Microseconds after which an undelivered alert or welcome is given up, with a notification.
     package static let lifetime = 86_400 * 1_000_000
     /// Microseconds for which one gateway is the one that delivers, before rules 4.
     package static let lease = 20 * 1_000_000

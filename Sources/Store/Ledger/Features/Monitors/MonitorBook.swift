@@ -47,6 +47,15 @@ struct Muting {
 }
 
 /// Monitors, their incidents, and the problems that people have dismissed.
+///
+/// - Incidents and queued messages have no text of events, so an erasure need not change them. They
+///   name runs by sequence, and scripts and hosts by a mark. A mark has no salt, so whoever has the
+///   files can test a guess against it.
+/// - A report counts only for one revision of the book. A repeated report, one from a former lease
+///   holder, and one that an update has overtaken all change nothing.
+/// - The gateway decides quiet times, because replicas know neither an incident's names nor time zones.
+///   It also closes the incidents that an updated monitor no longer finds.
+/// - A restore forgets sequences beyond its end, because they will belong to other events.
 package struct MonitorBook: Equatable, Sendable {
     package struct DismissalKey: Hashable, Sendable {
         let script: UInt64

@@ -27,6 +27,10 @@ package enum NoticeLimits {
 
 /// The waiting messages about incidents to one recipient: the difference between what it has
 /// received and the present state.
+///
+/// It is empty while the target works. A quiet time for one host holds queued messages only under
+/// `--per host`. The leader turns the queue on with the report `keepNotices`, so that earlier entries
+/// keep their results, and an older release's queue needs no conversion.
 struct NoticeQueue {
     typealias Item = IncidentNotice.Item
 

@@ -4,10 +4,14 @@ package import Records
 // Invariant: the table stays empty until a report switches it on, so older logs keep their digests.
 
 /// The periods that monitors cannot judge, and the times from which their schedules count.
+///
+/// These are outages, past mutes and each monitor's last run before an expiry. `UnjudgedPeriods` looks
+/// at them only once a run is missing.
 package struct PeriodTable: Equatable, Sendable {
     /// The id under which Daybook's outages are listed.
     package static let allMonitors: UInt64 = 0
-    /// Periods of one monitor with the same cause. Beyond it the one that was added first goes.
+    /// Outages that are remembered, and past mutes of a monitor. Beyond it the one that was added first is
+    /// forgotten.
     package static let limit: Int = 32
 
     /// The time of the last report or release of the lease; nil while the table is off.

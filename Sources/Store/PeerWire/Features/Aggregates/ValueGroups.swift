@@ -9,9 +9,9 @@ package struct ValueGroups: Sendable {
         let group: Int
     }
 
-    /// The values that a merged aggregate keeps of one attribute. Further ones count only in the total.
+    /// Distinct values of one attribute in a count. Further ones count only in the total.
     package static let valueLimit: Int = 100_000
-    /// The bytes of those values; the same happens beyond it.
+    /// Bytes of the distinct values of one attribute in a count. Further ones count only in the total.
     package static let valueBytes: Int = 16 * 1_024 * 1_024
     private static let seed: RevisionKey.Seed = .init(0)
 

@@ -22,7 +22,7 @@ struct ColumnPlan: Sendable {
 
 extension ReadContext {
     /// Plans how to serve the request from column data; nil if that is not possible. Columns hold
-    /// only audit events that have not been removed, and omit their unique_ids.
+    /// only audit events that have not been removed. The index finds a whole unique_id.
     func columnPlan(
         for request: SliceRequest, whole: Range<Sequence>, stretch: Range<Sequence>
     ) -> ColumnPlan? {

@@ -10,6 +10,15 @@ import SegmentLog
 // - a segment that the slice has passed is either searched, or taken to have such a stub
 
 /// Looks for a compacted revision that a read might have shown.
+///
+/// It runs after the scan or the count, over the whole range of the request, and stops at the first
+/// stub that counts. The stubs themselves decide, so `may_lack` also holds for restored and older
+/// stores.
+///
+/// After `latest`, the columns show that all stubs of a segment are superseded, and no entry is read.
+/// Without columns the segment is scanned once, and `StubCache` keeps the result. In doubt a stub is
+/// assumed: if a file is unreadable, if one slice has scanned 256 MiB for it, or if the stub's
+/// successor is not archived yet.
 struct StubSearch {
     private struct OverBudget: Error {}
 

@@ -3,7 +3,7 @@
 /// NAME is a file in the gateways' secrets directory, which holds the URL. No mail address has a
 /// colon, so a recipient is never both. From `LogRules.v4` on.
 package struct ChatTarget: Equatable, Sendable {
-    /// Bytes of a name. A longer one is no target.
+    /// Bytes of a target's name. A longer one is refused.
     package static let nameBytes: Int = 64
 
     package let kind: Sink.Kind

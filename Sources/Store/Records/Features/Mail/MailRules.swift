@@ -41,11 +41,15 @@ package struct AlertRule: Equatable, Sendable {
 
 /// What mail the cluster owes: the same for all gateways, for it is in the log.
 package struct MailRules: Equatable, Sendable {
-    /// Bytes of the rules' text.
+    /// Bytes of the text of the alert rules. More is refused.
     package static let sourceBytes = 16 * 1_024
+    /// Alerts in the alert rules. More are refused.
     package static let alertLimit = 64
+    /// Conditions of an alert rule. More are refused.
     package static let conditionLimit = 8
+    /// Recipients of an alert rule. More are refused.
     package static let recipientLimit = 16
+    /// Bytes of a text in an alert rule. A longer one is refused.
     package static let patternBytes = 255
 
     /// No mail is owed.

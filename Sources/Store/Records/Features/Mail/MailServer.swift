@@ -2,8 +2,11 @@ package import Bytes
 package import Crypto
 
 /// The SMTP server of all gateways that have no mail flags. From `LogRules.v6` on.
+///
+/// The password opens only for its server and user, and travels only by verified TLS. So an
+/// administrator cannot learn it by changing a setting.
 package struct MailServer: Equatable, Sendable {
-    /// Bytes of the address, of the sender and of the user. A longer one is refused.
+    /// Bytes of the stored mail server's address, sender and user. A longer one is refused.
     package static let textBytes: Int = 512
 
     package struct Login: Equatable, Sendable {

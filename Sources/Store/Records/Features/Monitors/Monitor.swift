@@ -8,9 +8,9 @@ package enum MonitorLimits {
     package static let monitors: Int = 10_000
     /// Targets of one monitor. More are refused.
     package static let targets: Int = 20
-    /// Open incidents. Further problems open theirs when there is room, and a notification says so.
+    /// Open incidents. Further problems open theirs when others end, and a notification says so.
     package static let openIncidents: Int = 20_000
-    /// Open incidents that each monitor may have even if the cluster is full, from `LogRules.v5` on.
+    /// Open incidents that each monitor may have even if the cluster is full (since 0.4.0).
     package static let reservedIncidents: Int = 10
     /// Below so many open incidents a lack of room is over.
     package static let roomyIncidents: Int = openIncidents / 10 * 9

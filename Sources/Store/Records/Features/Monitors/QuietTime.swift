@@ -3,7 +3,8 @@ package import Bytes
 /// A time in which a monitor holds its messages, or those about a host or script. From `LogRules.v5` on.
 /// Only gateways read its names, cron expression and zone.
 package struct QuietTime: Equatable, Sendable {
-    /// Quiet times of a cluster, which applications share by `SharedRoom`. Another one is refused.
+    /// Maintenance windows (`quiet_times`) of a cluster. Another one is refused, except within an application's
+    /// reserve.
     package static let limit: Int = 5_000
 
     package struct Repetition: Equatable, Sendable {

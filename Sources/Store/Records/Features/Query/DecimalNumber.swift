@@ -13,6 +13,9 @@ struct DecimalNumber: Equatable, Sendable {
     /// Without leading zeros.
     private var exponent: Range<Int> = 0..<0
     private var exponentSign: Int = 1
+    /// The text that every spelling of the value without an exponent has, such as `120` in `0120.0`.
+    /// Empty for zero, and if this spelling has an exponent.
+    private(set) var plainDigits: Range<Int> = 0..<0
 
     /// nil unless all of `range` is a number.
     init?(_ bytes: Span<UInt8>, _ range: Range<Int>) {
@@ -40,6 +43,7 @@ struct DecimalNumber: Equatable, Sendable {
         digits = first..<last
         shift = first < point ? point - first : point - first + 1
         sign = digits.isEmpty ? 0 : (isNegative ? -1 : 1)
+        if sign != 0, exponent.isEmpty { plainDigits = min(first, point)..<max(last, point) }
     }
 
     /// Negative, zero or positive as this number is below, at or above the other. The steps are bounded

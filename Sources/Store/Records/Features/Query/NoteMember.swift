@@ -6,8 +6,9 @@ package struct NoteMember: Equatable, Sendable {
         case compares(QueryComparison, [UInt8])
     }
 
-    /// Names of a path, and their bytes together. A longer path is an error.
+    /// Names in a query's path into the notes. More are refused.
     package static let nameLimit: Int = 16
+    /// Bytes of a query's path into the notes. A longer one is refused.
     package static let pathByteLimit: Int = 255
 
     package let path: [[UInt8]]
@@ -40,6 +41,14 @@ package struct NoteMember: Equatable, Sendable {
     package var requiredTexts: [[UInt8]] {
         guard case .matches(let pattern) = test, number == nil else { return path }
         return pattern.parts + path
+    }
+
+    /// A text that all notes have that equal the operand's number, unless they write it with an exponent.
+    package var plainDigits: [UInt8]? {
+        guard case .matches = test, let range = number?.plainDigits, !range.isEmpty else {
+            return nil
+        }
+        return Array(numberText[range])
     }
 
     /// Reads the JSON text once, without a stack: values of other members are skipped, so every open

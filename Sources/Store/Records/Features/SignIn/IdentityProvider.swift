@@ -39,7 +39,8 @@ package struct IdentityProvider: Equatable, Sendable {
     package static let mappingLimit: Int = 500
     /// The size limit of all settings as they are stored.
     package static let byteLimit: Int = 64 * 1_024
-    /// Days for which links are carried over. After that, an administrator links each user.
+    /// Days for which users' links are carried over to a new sign-in provider. After that, an administrator
+    /// links each user.
     package static let carryDays: Int = 14
     /// The link of a user who has not signed in for more days is not carried over.
     package static let carriedAbsenceDays: Int = 30

@@ -2,6 +2,9 @@ package import Bytes
 package import Crypto
 
 /// A secret in the directory. Only gateways have its key, and it opens only under its own label.
+///
+/// Compactions treat its nonce as a user's id, so the rounds that remove deleted users also remove
+/// old ciphertexts.
 package struct EncryptedSecret: Equatable, Sendable {
     /// Bytes of the longest secret.
     package static let textBytes: Int = 16 * 1_024

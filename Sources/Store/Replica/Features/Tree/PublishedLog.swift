@@ -52,7 +52,7 @@ package struct PublishedLog: Sendable {
     private func read(_ item: TreeItem, _ source: any EntrySource) throws(ReadFailure) -> [UInt8]? {
         switch item {
         // `SigningWatch` and `TreeWatch` respond to clients, and peers do not ask.
-        case .checkpointSize, .anchor: return nil
+        case .checkpointSize, .earlyCheckpoint, .anchor: return nil
         case .key: return signer.map { Array("\($0.key)\n".utf8) }
         case .checkpoint: return checkpoint.flatMap { signer?.note(of: $0) }.map { Array($0.utf8) }
         case .tile(let level, let number, let width):
@@ -288,7 +288,7 @@ extension TreeItem {
             let first = number * UInt64(TreeHash.tileWidth)
             return first..<(first + UInt64(width))
         case .inclusion(let sequence): return sequence.value..<(sequence.value + 1)
-        case .checkpointSize, .anchor: return 0..<0
+        case .checkpointSize, .earlyCheckpoint, .anchor: return 0..<0
         case .checkpoint, .key, .tile, .moment, .run, .inclusionPath, .consistency: return 0..<0
         }
     }

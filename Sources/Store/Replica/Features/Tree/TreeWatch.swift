@@ -17,6 +17,10 @@ import Transparency
 ///
 /// Two trees with the same root have the same leaves in front of it. So it is enough to hold the root that
 /// a peer tells against the one that the own tree had with as many leaves.
+///
+/// A root at a size inside an expired subtree cannot be computed. A node whose newest checkpoint has
+/// such a size vouches for no root until the next one. Anchors prevent that, unless the checkpoint was
+/// committed during the expiry's step.
 struct TreeWatch {
     /// Entries, and their bytes, that go to the maintainer in one step.
     static let stepEntries = 4_096
@@ -62,6 +66,8 @@ struct TreeWatch {
     private var proposedAt: Instant = .zero
     /// The newest ERASE entry that a checkpoint of this node's covers.
     private var signedErasure: LogIndex = .zero
+    /// Requests wait for a checkpoint of this many events; nil if none does.
+    private var awaitedSize: UInt64?
     /// The shortest time between checkpoints.
     private static let hastenedNanoseconds: UInt64 = 1_000_000_000
     private var checkpointDue = Instant.zero
@@ -78,7 +84,7 @@ struct TreeWatch {
     /// When there is something to do for the tree; never while nothing happens.
     func deadline(_ log: ReplicatedLog) -> Instant {
         var deadline = isBehind(log) ? due : .never
-        if log.serves, isCheckpointWanted(log) { deadline = min(deadline, checkpointDue) }
+        if log.serves, isCheckpointWanted(log) { deadline = min(deadline, nextCheckpoint) }
         return deadline
     }
 
@@ -141,10 +147,11 @@ struct TreeWatch {
         if self.report == nil || report.failure != nil, !Self.fits(report, log.catalogue) {
             return isWrong = true
         }
-        // Continue sooner while the tree lags the archive, or the last step left entries over.
+        // Continue sooner while the tree lags the archive, the last step left entries over, or a
+        // request waits.
         let isFar = report.failure == nil && report.lastIndex < Self.end(log)
         let pause = log.settings.treeNanoseconds
-        due = turn.now.advanced(byNanoseconds: isFar ? pause / 16 : pause)
+        due = turn.now.advanced(byNanoseconds: isFar || awaitedSize != nil ? pause / 16 : pause)
         self.report = report
         for root in report.roots { compare(root, log, &turn) }
         for size in report.prunedSizes { skipComparisons(at: size) }
@@ -281,22 +288,40 @@ struct TreeWatch {
         return agreed.size > max(proposed, log.ledger.checkpoint?.size ?? 0)
     }
 
+    /// A request waits for the events so far to be signed. Later requests do not raise the size, which
+    /// a majority might then never reach; gateways repeat theirs.
+    mutating func hasten(_ log: ReplicatedLog, now: Instant) {
+        let size: UInt64 = log.ledger.nextSequence.value
+        guard log.serves, hasSigner, awaitedSize == nil,
+            size > max(proposed, log.ledger.checkpoint?.size ?? 0)
+        else { return }
+        awaitedSize = size
+        due = min(due, now)
+    }
+
+    /// When the next checkpoint is due: sooner once a majority has the events that requests wait for.
+    private var nextCheckpoint: Instant {
+        guard let awaitedSize, awaitedSize <= agreed?.size ?? 0 else { return checkpointDue }
+        return min(checkpointDue, proposedAt.advanced(byNanoseconds: Self.hastenedNanoseconds))
+    }
+
     /// A leader puts what a majority has into the log, from time to time.
     mutating func proposeCheckpoint(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         // A node that serves again has either applied or lost its earlier proposals.
-        guard log.serves else { return (proposed, proposedAnchor) = (0, .zero) }
+        guard log.serves else { return (proposed, proposedAnchor, awaitedSize) = (0, .zero, nil) }
         // A complete export waits for the records of erasures to be signed, so these hasten it.
         let erasure = log.ledger.retention.erased.last?.index ?? .zero
         let isHastened =
             erasure > signedErasure
             && turn.now.nanoseconds(since: proposedAt) >= Self.hastenedNanoseconds
-        guard turn.now >= checkpointDue || isHastened, isCheckpointWanted(log), let agreed else {
+        guard turn.now >= nextCheckpoint || isHastened, isCheckpointWanted(log), let agreed else {
             return
         }
         if log.catalogue.header(at: erasure)?.nextSequence.value ?? 0 <= agreed.size {
             signedErasure = erasure
         }
         (proposed, proposedAt) = (agreed.size, turn.now)
+        if awaitedSize ?? 0 <= agreed.size { awaitedSize = nil }
         checkpointDue = turn.now.advanced(byNanoseconds: log.settings.checkpointNanoseconds)
         log.propose(.checkpoint(size: agreed.size, root: agreed.hash), &turn)
     }

@@ -44,6 +44,10 @@ struct UserDifference {
 }
 
 /// Compares users' effective access in the directory before and after a change.
+///
+/// The gateway also writes the sentences, so the command line and the console agree. A dry run was
+/// rejected, because an older gateway would ignore the parameter and make a change that nobody ordered.
+/// Ignoring `stop_at_lockout` only makes a change that the sender did order.
 struct AccessComparison {
     private struct Holding: Hashable {
         let application: String

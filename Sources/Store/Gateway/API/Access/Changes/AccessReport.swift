@@ -3,9 +3,9 @@ import Records
 
 /// The effect of a command on users' access, as far as its author may see it.
 struct AccessReport {
-    /// Users who are listed; the others are counted.
+    /// Users who are listed in `access_changes`. The others are counted.
     static let userLimit: Int = 1_000
-    /// Permissions in the listed users' rows. Further users are only counted.
+    /// Permissions of the users in `access_changes`. Further users are only counted.
     private static let permissionLimit: Int = 50_000
 
     private(set) var comparison: AccessComparison

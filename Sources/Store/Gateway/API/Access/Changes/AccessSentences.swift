@@ -14,7 +14,7 @@ struct AccessSentence: Hashable {
 struct AccessSentences {
     private typealias Wording = (verb: String, suffix: String)
 
-    /// Names in one sentence, and tokens of one user; the others are counted.
+    /// Names in one sentence about changed access, and tokens of one user. The others are counted.
     private static let nameLimit: Int = 20
 
     let row: UserDifference
@@ -69,7 +69,7 @@ struct AccessSentences {
             switch row.login {
             case .password where row.user.records.isEmpty:
                 .init(
-                    "has no record, and may still register as a client, which gives the role client wherever records do. To give access instead",
+                    "has no account type, and may still register as a client, which gives the role client wherever account types do. To give access instead",
                     command: giveAccess)
             case .password: .init("can log in with a password")
             case .provider:
@@ -184,7 +184,7 @@ struct AccessSentences {
         switch effect {
         case .alwaysOwn: return (verb, "")
         case .alwaysAll: return (verb, " for the whole cluster, by a role")
-        case .needsAll where !isWide: return ("cannot use", ", because the reach is not all")
+        case .needsAll where !isWide: return ("cannot use", ", because the scope is not all")
         case .needsAll, .limitsEvents, .limitsObjects:
             if part.loses.contains(permission) {
                 return ("loses", "\(events) for other applications, and keeps that")
@@ -239,7 +239,7 @@ struct AccessSentences {
                 command: "\(update) --access none")
         case .record:
             .init(
-                "still has the role \(name) wherever a record gives it. To remove it",
+                "still has the role \(name) wherever an account type gives it. To remove it",
                 command: "\(update) --assigned-roles-only")
         }
     }

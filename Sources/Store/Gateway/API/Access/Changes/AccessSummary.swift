@@ -6,7 +6,7 @@ import Records
 enum AccessSummary {
     typealias Paragraph = (who: String, lines: [AccessSentence])
 
-    /// Paragraphs about users; the users of further ones are counted.
+    /// Groups of users in the summary of `access_changes`. The users of further ones are counted.
     private static let paragraphLimit: Int = 20
 
     /// Users to whom the same happens share a paragraph.

@@ -3,6 +3,12 @@ import Ledger
 package import Records
 
 /// A password to hash on another thread, and what follows.
+///
+/// The log has passwords as scrypt (N = 2¹⁵, r = 8, p = 3). Two threads hash them, which bounds their
+/// memory to 64 MiB. Releases up to 0.2.0 wrote p = 1. While any user has such a hash, every check
+/// computes both costs, so its time does not depend on the user. A login stores the stronger hash. The
+/// weaker one stays in the log and in backups until the user is deleted, so only a new password has the
+/// full protection.
 package struct PasswordWork: Sendable {
     package enum Purpose: Sendable {
         case login(Login)

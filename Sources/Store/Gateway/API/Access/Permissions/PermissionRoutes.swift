@@ -14,7 +14,7 @@ enum PermissionRoutes {
 
     static let permissions: Route = .init(
         [.get, .head], "/v1/permissions",
-        summary: "Show the permissions of a token, user or role, and their reach", permission: nil,
+        summary: "Show the permissions of a token, user or role, and their scope", permission: nil,
         query: [
             .query(
                 "who", .text,

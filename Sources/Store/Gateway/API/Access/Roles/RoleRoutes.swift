@@ -36,7 +36,7 @@ enum RoleRoutes {
     ).route("roles", summary: "List roles", row: RoleJSON.schema)
 
     static let update: Route = .init(
-        compatible: "roles", "update", summary: "Change a role's name, permissions or reach",
+        compatible: "roles", "update", summary: "Change a role's name, permissions or scope",
         parameters: RoleSettings.declared, data: changed
     ) { request, bytes, state, _ throws(Refusal) in
         let role: RoleAssignment = existingRole(&request, state)
@@ -93,8 +93,8 @@ enum RoleRoutes {
         else { return }
         throw Refusal(
             .permissionDenied,
-            "Every user of the cluster with the record \(role.slug) would have this role. Choose "
-                + "another name, or ask an administrator of the cluster to create it.")
+            "Every user of the cluster with the account type \(role.slug) would have this role. "
+                + "Choose another name, or ask an administrator of the cluster to create it.")
     }
 
     /// Reads the views, and refuses if any parameter had an error. `gains` is nil if the role goes.

@@ -50,7 +50,7 @@ enum ClientRegistration {
         guard user.records.isEmpty else {
             throw Refusal(
                 .permissionDenied,
-                "This user has a record already. An administrator of the cluster gives another.")
+                "This user has an account type already. A cluster administrator gives another.")
         }
         guard user.standing.contains(.mayRegister) else { throw .keptOut }
     }

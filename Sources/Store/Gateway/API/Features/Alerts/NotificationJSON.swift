@@ -73,7 +73,7 @@ extension Notification {
         switch state {
         case .givenUp where reason == MailBook.withdrawnReason: "It is no longer to be sent."
         case .dropped where recipient.isEmpty && reason.hasSuffix("incidents are open already"):
-            "Too many incidents are open: further problems open none until there is room."
+            "Too many incidents are open: further problems open none until some end."
         case .retrying where isOfMonitor:
             "A monitor's message could not be sent. Daybook keeps trying."
         case .givenUp where isOfMonitor:
@@ -97,7 +97,7 @@ extension Notification {
         case .dropped: "Too much mail is owed: further mail is not sent."
         case .heldBack: "A rule matches too many events: further alerts are held back."
         case .wrongSetting: "The events of a host do not fit a setting of their application."
-        case .sinkFailing: "A sink has taken nothing for 10 minutes; it is tried on."
+        case .sinkFailing: "A sink has accepted nothing for 10 minutes; it is tried on."
         case .sinkPaused: "A sink is paused: nothing is delivered to it until it is resumed."
         case .witnessConflict: "A witness signed a checkpoint that this log does not continue."
         case .filesRepaired: "A node's files were altered. It has repaired them from its peers."

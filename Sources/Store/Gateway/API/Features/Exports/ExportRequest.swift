@@ -52,10 +52,7 @@ struct ExportRequest {
             from: from, until: until,
             form: isComplete ? .signedEvidence : file.isTar ? .evidence : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
-        var export = EventExport(
-            file.format, ofAdministration: filter.resources == .administration,
-            includesRemoved: file.includesRemoved, includesOutcome: file.includesOutcome,
-            reason: file.includesReason ? Self.reason : nil, hasClosingRow: hasClosingRow)
+        var export: EventExport = file.export(of: filter.resources, hasClosingRow: hasClosingRow)
         export.countsErasures = filter.reach.acceptsErased
         export.query = requested
         var form = StreamForm(export)
@@ -67,14 +64,11 @@ struct ExportRequest {
         if !file.isTar {
             replay.export = ExportRun(
                 from: from, until: until, filter: filter, revisions: file.revisions,
-                includesRemoved: file.includesRemoved, countFrom: file.countFrom)
+                includesRemoved: file.includesRemoved, countFrom: file.countFrom,
+                isParquet: file.format == .parquet)
         }
         isTar = file.isTar
         self.replay = replay
-    }
-
-    private static let reason: EventExport.ReasonReader = { notes, index in
-        RunNotes(notes).failure(note: index).message
     }
 
     /// Without the closing row, only the missing last chunk shows that a response was cut off.
@@ -82,7 +76,7 @@ struct ExportRequest {
         _ request: Request, _ file: FileOptions, _ faults: inout [ParameterFault]
     ) -> Bool {
         if request.query.word("closing_row") == "false" {
-            if file.isTar || file.format == .json {
+            if file.isTar || file.format == .json || file.format == .parquet {
                 faults.append(ParameterFault("closing_row", .notAllowed, "only with csv or ndjson"))
             } else if request.head.minorVersion == 0 {
                 let detail = "needs HTTP/1.1, also from a proxy, to show a cut-off response"
@@ -197,5 +191,14 @@ private struct FileOptions {
             let detail: String = "a table has events or administration; all go with ndjson and json"
             faults.append(ParameterFault("resource", .notAllowed, detail))
         }
+    }
+
+    func export(of resources: EventFilter.Resources, hasClosingRow: Bool) -> EventExport {
+        guard format != .parquet else { return EventExport(parquetOf: resources) }
+        let reason: EventExport.ReasonReader = { RunNotes($0).failure(note: $1).message }
+        return EventExport(
+            format, ofAdministration: resources == .administration,
+            includesRemoved: includesRemoved, includesOutcome: includesOutcome,
+            reason: includesReason ? reason : nil, hasClosingRow: hasClosingRow)
     }
 }

@@ -25,7 +25,7 @@ enum ExportRoutes {
         permission: ("events", "export"), query: EventSelection.parameters + parameters,
         options: .streaming,
         response: .media("application/x-ndjson") + .media("text/csv") + .json(EventExport.schema)
-            + .media("application/x-tar")
+            + .media("application/vnd.apache.parquet") + .media("application/x-tar")
     ) { request, bytes, state, _ throws(Refusal) in
         let export = try ExportRequest(request, state)
         let query: RequestedQuery? = export.replay.form.query

@@ -30,6 +30,7 @@ package struct ExportRun: Sendable {
     private let filter: EventFilter
     private let revisions: Revisions
     private let includesRemoved: Bool
+    private let isParquet: Bool
     private let countFrom: Sequence
     private let windowSequences: Int
     private var stage: Stage
@@ -51,11 +52,13 @@ package struct ExportRun: Sendable {
 
     init(
         from: Sequence, until: Sequence?, filter: EventFilter, revisions: Revisions,
-        includesRemoved: Bool, countFrom: Sequence?, windowSequences: Int = Self.windowSequences
+        includesRemoved: Bool, countFrom: Sequence?, isParquet: Bool = false,
+        windowSequences: Int = Self.windowSequences
     ) {
         self.filter = filter
         self.revisions = revisions
         self.includesRemoved = includesRemoved
+        self.isParquet = isParquet
         self.countFrom = min(countFrom ?? from, from)
         self.windowSequences = windowSequences
         rowsFrom = from
@@ -108,6 +111,7 @@ package struct ExportRun: Sendable {
             request.export.includesRemoved = true
         case .done: preconditionFailure("a request of an export that is over")
         }
+        request.export.isParquet = isParquet
         request.filter.reach = reach
         request.check = missing.nextCheck(asOf: pastEnd)
         return request

@@ -13,7 +13,7 @@ import Records
 /// Collects the `RemovalProofs` of a period before its export begins: first which events are gone,
 /// then their records, from the end of the log backwards, and last the records' inclusion paths.
 struct RemovalSearch: Sendable {
-    /// Memory for the proofs of one export. A period that needs more is refused.
+    /// Bytes of removal proofs in a complete export. A period that needs more is refused.
     static let byteLimit: Int = 32 * 1_024 * 1_024
 
     enum Failure: Error {

@@ -11,10 +11,9 @@ import Times
 /// Reads a monitor's definition from a body. Members that are left out keep their value, or get their
 /// default. `null`, `""` and 0 clear one.
 enum MonitorRequest {
-    /// The maximum length of an interval, a grace period, a duration or a reminder. More is
-    /// refused.
+    /// A monitor's interval, grace period, duration or reminder. More is refused.
     static let longestSeconds: Int64 = 400 * 86_400
-    /// Between two reminders. Less is refused.
+    /// The shortest time between two reminders. Less is refused.
     static let shortestReminderSeconds: UInt32 = 60
     /// Failures or misses in a row that a monitor may wait for. More are refused.
     static let longestStreak: Int64 = 1_000

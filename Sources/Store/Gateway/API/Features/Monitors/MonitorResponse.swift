@@ -38,7 +38,7 @@ enum MonitorResponse {
             let detail: String = "A monitor has this name already. Update it, or choose another."
             return .problem(409, "monitor-exists", detail, requestID)
         case .objected(.unknownQuietTime):
-            let detail = "The monitor has no quiet time with this id."
+            let detail = "The monitor has no maintenance window with this id."
             return .problem(404, "no-such-quiet-time", detail, requestID)
         case .objected(.full) where change.definition == nil:
             let detail =

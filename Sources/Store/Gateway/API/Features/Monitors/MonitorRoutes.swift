@@ -125,7 +125,8 @@ enum MonitorRoutes {
 
     // MARK: What the routes share
 
-    static let name: NativeParameter = .path("name", of: .monitor, "the monitor's name")
+    static let name: NativeParameter = .path(
+        "name", of: .monitor, "the monitor, as it was named at its creation")
 
     typealias MonitorHandler =
         @Sendable (MonitorRow, inout Request, Span<UInt8>, GatewayState) throws(Refusal) ->

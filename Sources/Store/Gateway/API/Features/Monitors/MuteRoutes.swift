@@ -9,7 +9,7 @@ import Records
 enum MuteRoutes {
     static let mute: Route = .init(
         [.post], "/v1/monitors/{name}/mute",
-        summary: "Hold a monitor's messages until some time, or add a quiet time",
+        summary: "Hold a monitor's messages until some time, or add a maintenance window",
         permission: ("monitors", "mute"), query: [MonitorRoutes.name], body: .parameters,
         parameters: QuietTimeRequest.parameters, response: .json(MonitorJSON.schema),
         handler: MonitorRoutes.withMonitor { row, request, bytes, state throws(Refusal) in
@@ -42,7 +42,7 @@ enum MuteRoutes {
 
     static let removeQuietTime: Route = .init(
         [.post], "/v1/monitors/{name}/remove-quiet-time",
-        summary: "Remove one of a monitor's quiet times", permission: ("monitors", "mute"),
+        summary: "Remove one of a monitor's maintenance windows", permission: ("monitors", "mute"),
         query: [MonitorRoutes.name], body: .parameters, parameters: [.required(.id, .integer)],
         response: .json(MonitorJSON.schema),
         handler: MonitorRoutes.withMonitor { row, request, bytes, state throws(Refusal) in

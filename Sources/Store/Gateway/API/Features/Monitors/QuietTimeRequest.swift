@@ -98,14 +98,14 @@ enum QuietTimeRequest {
         _ cron: String, zone: String, seconds: Int64?, _ reader: inout ParameterReader
     ) -> QuietTime.Repetition? {
         guard let seconds else {
-            reader.fault(.durationSeconds, .missing, "cron needs the length of each quiet time")
+            reader.fault(.durationSeconds, .missing, "cron needs the length of each window")
             return nil
         }
         do throws(ScheduleError) {
             let period = try CronExpression(parsing: cron).periodSeconds
             if seconds > period {
                 let gap = DurationText.text(seconds: UInt64(period))
-                let detail = "at most \(gap), because cron begins the next quiet time then"
+                let detail = "at most \(gap), because cron begins the next maintenance window then"
                 reader.fault(.durationSeconds, .notAllowed, detail)
             }
         } catch {

@@ -16,7 +16,7 @@ package struct CosignatureWait: Sendable {
 
     private enum Phase { case waiting, refetching, delivered }
 
-    /// After this time the proof is delivered with the cosignatures that it has.
+    /// The wait for witnesses. The proof is then delivered with the cosignatures that it has.
     static let waitNanoseconds: UInt64 = 5_000_000_000
 
     private let item: FetchItem

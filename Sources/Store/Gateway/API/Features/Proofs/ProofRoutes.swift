@@ -20,7 +20,8 @@ enum ProofRoutes {
 
     static let proof: Route = .init(
         [.get, .head], "/tlog/proof", summary: "Get the proof that an event is in the log",
-        permission: nil, query: [.sequence("sequence", "the event's sequence")],
+        permission: nil,
+        query: [.sequence("sequence", "the position in the log of the revision to prove")],
         options: .publishable, response: .media("text/plain"), extraStatuses: [404]
     ) { request, bytes, _, _ throws(Refusal) in
         // `request.query` is empty where the tree is published.
@@ -72,8 +73,10 @@ enum ProofRoutes {
         summary: "Keep a backup's checkpoint provable when events expire",
         permission: ("cluster", "backup"),
         query: [
-            .query("name", .words(["backup-checkpoint", "backup-previous"]), "what has this size"),
-            .sequence("size", "its number of events"),
+            .query(
+                "name", .words(["backup-checkpoint", "backup-previous"]),
+                "which of a backup's checkpoints has this size"),
+            .sequence("size", "the number of events in that checkpoint"),
         ], options: .unrecorded, response: .json(TreeResponse.anchorSchema), extraStatuses: [404]
     ) { request, _, _, _ throws(Refusal) in
         var faults: [ParameterFault] = []

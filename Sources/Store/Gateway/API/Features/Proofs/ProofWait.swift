@@ -28,7 +28,7 @@ package struct ProofWait: Sendable {
 
     private enum Phase { case awaitingCheckpoint, fetching, awaitingCosignatures, finished }
 
-    private let sequence: Sequence
+    package let sequence: Sequence
     private let purpose: Purpose
     private let deadline: Instant
     private let requestID: String

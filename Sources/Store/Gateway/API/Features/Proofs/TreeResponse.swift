@@ -65,7 +65,7 @@ enum TreeResponse {
             switch item {
             case .tile, .leafEntries: ("application/octet-stream", "max-age=31536000, immutable")
             case .checkpointSize, .checkpoint, .key, .inclusion, .moment, .run, .inclusionPath,
-                .consistency, .anchor:
+                .consistency, .anchor, .earlyCheckpoint:
                 ("text/plain; charset=utf-8", "max-age=5")
             }
         return Response(

@@ -27,7 +27,7 @@ enum KeptRights {
             case .clusterAdministrator: "cluster administrator"
             case .assigned: source.roleName
             case .group: nil
-            case .record(let slug): "\(slug) in every application (by record)"
+            case .record(let slug): "\(slug) in every application (by account type)"
             }
         }
     }

@@ -79,7 +79,7 @@ enum ReportRoutes {
             request.credential, to: .replay(.auditEvents), state)
         if access.reach.auditEvents != .all {
             throw Refusal(
-                .permissionDenied, "This counts all events: events/replay must reach all of them.")
+                .permissionDenied, "This counts all events: events/replay needs the scope `all`.")
         }
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         let now: Timestamp = request.time.wall

@@ -19,7 +19,7 @@ struct ScriptDays: Sendable {
         }
     }
 
-    /// More days are `invalid-param`.
+    /// Days of an overview of scripts. More are `invalid-param`.
     static let limit: UInt64 = 400
 
     let zoneName: String

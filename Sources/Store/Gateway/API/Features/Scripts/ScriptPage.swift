@@ -6,9 +6,9 @@ import Records
 
 /// The response of `GET /v1/scripts/detail`.
 struct ScriptPage: ScriptView {
-    /// Hosts that are listed: those with the latest runs.
+    /// Hosts on a script's page: those with the latest runs.
     private static let hostLimit: Int = 200
-    /// Failed runs whose messages are read: the newest ones.
+    /// Failed runs whose messages a script's page reads: the newest ones.
     private static let failureLimit: Int = 1_000
     private static let recentLimit: Int = 20
 

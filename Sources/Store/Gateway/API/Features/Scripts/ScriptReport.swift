@@ -10,6 +10,7 @@ struct ScriptContext: Sendable {
     let days: ScriptDays
     let zones: TimeZones
     let directory: Directory?
+    let patternless: PatternlessRuns?
 }
 
 /// The data that a `ScriptReport` has read.

@@ -9,12 +9,12 @@ enum ScriptRoutes {
 
     /// After so long a response has what was read, and `complete` is false.
     private static let seconds: UInt64 = 60
-    /// Rows of a page as JSON, and as metrics. More is `invalid-param`.
-    private static let rowLimit: UInt64 = 1_000
-    private static let metricRowLimit: UInt64 = 10_000
+    /// Rows of a page of scripts, and of dismissals. More is `invalid-param`.
+    private static let rowLimit: UInt64 = 10_000
+    private static let dismissalLimit: UInt64 = 1_000
 
     private static let zone: NativeParameter = .query(
-        "time_zone", .text, "of the days; by default that of the reader's application")
+        "time_zone", .text, "the zone of the days; by default that of the reader's application")
 
     static let list: Route = .init(
         [.get, .head], "/v1/scripts", summary: "List scripts with their runs and problems",
@@ -23,14 +23,16 @@ enum ScriptRoutes {
             .query("search", .text, "part of the name of the script, its file or one of its hosts"),
             .query("application", .text, "only the scripts of this application"),
             .query(
-                "problem", .words(ScriptProblem.allCases.map(\.slug)), "only scripts that have it"),
+                "problem", .words(ScriptProblem.allCases.map(\.slug)),
+                "only scripts that have this problem now"),
             zone,
             .query("days", .number(ScriptDays.limit), "days to count, with today; 14 by default"),
             .query(
-                "limit", .number(metricRowLimit),
-                "rows: 100 by default and 1000 at most; for prometheus 10000"),
-            .sequence("offset", "rows to skip"),
-            .query("format", .words(["json", "prometheus"]), "json by default"),
+                "limit", .number(rowLimit), "rows: 100 by default; for prometheus 10000"),
+            .sequence("offset", "rows to skip: the `next_offset` of the previous page"),
+            .query(
+                "format", .words(["json", "prometheus"]),
+                "json by default, or metrics for Prometheus"),
         ], response: .json(ScriptList.schema) + .media("text/plain")
     ) { request, _, state, _ throws(Refusal) in
         .readLog(try listSearch(request, state))
@@ -41,9 +43,11 @@ enum ScriptRoutes {
         summary: "Show one script's days, hosts, failures and recent runs",
         permission: ("audit_events_fmp", "index"),
         query: [
-            .query("application", .text, "the script's; leave it out if its events have none"),
-            .query("file_name", .text, "the script's, byte for byte"),
-            .query("script_name", .text, "byte for byte; required"), zone,
+            .query(
+                "application", .text,
+                "the slug of the script's application; leave it out if its events have none"),
+            .query("file_name", .text, "the file that contains the script, byte for byte"),
+            .query("script_name", .text, "the script to show, byte for byte; required"), zone,
             .query("days", .number(ScriptDays.limit), "days to count, with today; 70 by default"),
         ], response: .json(ScriptPage.schema), extraStatuses: [404]
     ) { request, _, state, _ throws(Refusal) in
@@ -56,15 +60,15 @@ enum ScriptRoutes {
         permission: ("audit_events_fmp", "index"),
         query: [
             .query("application", .text, "only those of this application"),
-            .query("limit", .number(rowLimit), "rows: 100 by default"),
-            .sequence("offset", "rows to skip"),
+            .query("limit", .number(dismissalLimit), "rows: 100 by default"),
+            .sequence("offset", "rows to skip: the `next_offset` of the previous page"),
         ], response: .json(DismissalList.schema)
     ) { request, _, state, _ throws(Refusal) in
         var faults: [ParameterFault] = []
         let view = DismissalList(
             state.directory?.monitors ?? MonitorBook(),
             offset: Int(request.query.sequence("offset", &faults)?.value ?? 0),
-            limit: number("limit", upTo: rowLimit, request.query, &faults) ?? 100)
+            limit: number("limit", upTo: dismissalLimit, request.query, &faults) ?? 100)
         let today = ScriptDays(count: 1, through: request.time.wall, zoneName: "UTC", zone: .utc)
         var filter = EventFilter()
         let application = text("application", Limits.applicationBytes, request.query, &faults)
@@ -99,9 +103,8 @@ enum ScriptRoutes {
         default: faults.append(ParameterFault("format", .unrecognized, "json or prometheus"))
         }
         options.limit =
-            options.isMetrics
-            ? number("limit", upTo: metricRowLimit, query, &faults) ?? Int(metricRowLimit)
-            : number("limit", upTo: rowLimit, query, &faults) ?? 100
+            number("limit", upTo: rowLimit, query, &faults)
+            ?? (options.isMetrics ? Int(rowLimit) : 100)
         options.offset = Int(query.sequence("offset", &faults)?.value ?? 0)
         return try search(ScriptList(options), days, filter, faults, request, state)
     }
@@ -134,7 +137,8 @@ enum ScriptRoutes {
         var wanted = IndexRequest()
         wanted.seconds = seconds
         let context = ScriptContext(
-            now: request.time.wall, days: days, zones: state.zones, directory: state.directory)
+            now: request.time.wall, days: days, zones: state.zones, directory: state.directory,
+            patternless: state.patternless)
         return SearchRun(
             ScriptReport(view, context), filter, wanted, access, surface: .native,
             views: Views(), now: request.time.now)

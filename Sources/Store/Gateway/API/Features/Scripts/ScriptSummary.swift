@@ -45,7 +45,8 @@ struct ScriptSummary: Sendable {
         let zone: ZoneRules? = context.zones[zoneName]
         let assessment = ScriptAssessment(
             HistoryWindow(now: context.now).part(of: history), zone: zone, now: context.now,
-            book: context.directory?.monitors ?? MonitorBook(), incidents: incidents)
+            book: context.directory?.monitors ?? MonitorBook(), incidents: incidents,
+            patternless: context.patternless)
         self.history = history
         lastRun = last
         medianMicroseconds = assessment.medianMicroseconds

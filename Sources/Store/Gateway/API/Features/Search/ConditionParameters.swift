@@ -17,6 +17,7 @@ extension EventCondition {
         return .query(name, kind, summary)
     }
 
+    /// The value of `longer_than` and `shorter_than`. More is refused.
     private static let longestSeconds: UInt64 = 1_000_000_000_000
 
     /// Why a value is refused, in the words of the contract.

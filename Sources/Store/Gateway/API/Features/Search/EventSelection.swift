@@ -22,7 +22,7 @@ enum EventSelection {
         .query("search.term", .text, "text to find in any attribute, ignoring case"),
         .query(
             "search.attributes", .words(TextCondition.Attributes.named.map(\.name)),
-            "search only this attribute"),
+            "look for search.term only in this attribute"),
         .query(
             "resource", .words(["audit_events_fmp", "administration", "all"]),
             "which events; audit events by default"),

@@ -9,7 +9,9 @@ struct IndexRequest {
 
     /// Rows of a page where nothing else is asked for, and at most.
     static let standardSize = 50
+    /// Rows of a page of a search. More is refused.
     static let largestSize = 1_000
+    /// Filters of a search. More are refused.
     static let filterLimit = 16
 
     var view = ViewDetail.full

@@ -18,6 +18,9 @@ extension RewindableReader {
 }
 
 /// Finds where the log ended at a past moment, and then starts the reader that needs it.
+///
+/// So nodes need nothing new, and counts still use columns. Later slices must come from a node that has
+/// reached the present end of the log, because one at the past end may lack an erasure.
 struct MomentSearch<Reader: RewindableReader>: BufferedReader {
     private let moment: PastMoment
     private(set) var reader: Reader

@@ -11,11 +11,11 @@ package import Records
 /// An index of events on its way: the newest revision of each, slice after slice of the log, until the rows
 /// that were asked for are there, or the work that one request may make is done.
 package struct SearchRun: Sendable {
-    /// Slices that one request may ask nodes for. Then what there is is answered, with a cursor.
+    /// Slices of the log that one search request reads. It then returns what it has, with a cursor.
     static let sliceLimit = 768
-    /// Bytes of rows of one answer; the same happens.
+    /// Bytes of rows in a search's response. It then returns what it has, with a cursor.
     static let rowBytes = 8 * 1_024 * 1_024
-    /// Rows that `page.number` may reach to in a sort by start_time, which keeps their places.
+    /// The last row that `page.number` reaches in a sort by start_time, which keeps the rows' places.
     static let sortedRows = 10_000
 
     /// The rows found, and the response's paging information.

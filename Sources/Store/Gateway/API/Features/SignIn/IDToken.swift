@@ -6,6 +6,7 @@ package import Records
 
 /// The provider's statement of who has signed in, checked.
 package struct IDToken: Sendable {
+    /// Bytes of an ID token. A longer one is refused.
     package static let byteLimit: Int = 131_072
     private static let skewSeconds: Double = 300
     /// Google may leave out the scheme.

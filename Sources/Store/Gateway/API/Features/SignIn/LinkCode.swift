@@ -9,7 +9,8 @@ import Records
 /// The provider's statement about a person, sealed while they type the password that links their user.
 /// The provider's own code works once, and often for only a minute.
 struct LinkCode: Equatable, Sendable {
-    /// After that, the person signs in again.
+    /// Time to enter the password that links a user to the sign-in provider. After that, the person signs in
+    /// again.
     static let lifetimeSeconds: Int = 600
     static let prefix: String = "daybook-link."
 

@@ -18,7 +18,7 @@ package struct ProviderProblem: Error, Equatable, Sendable {
     var advice: String {
         guard text.contains("--sink-allow") else { return text }
         return text + " Restart each gateway, or `daybook serve`, with --sink-allow and the "
-            + "provider's host, and also with --sink-ca if its certificate is from a private authority."
+            + "provider's host, and also with --sink-ca if its certificate is from a private CA."
     }
 
     var refusal: Refusal { Refusal(isUnreachable ? .notReady : .invalidToken, text) }

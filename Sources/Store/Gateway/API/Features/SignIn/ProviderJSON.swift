@@ -2,7 +2,9 @@ import JSON
 
 /// A JSON object from the provider: a discovery document, an answer, or a part of an ID token.
 package struct ProviderJSON: Sendable {
+    /// Bytes of a response of the sign-in provider. A longer one is refused.
     package static let byteLimit: Int = 262_144
+    /// JSON values in a response of the sign-in provider. More are refused.
     private static let valueLimit: Int = 20_000
 
     /// The errors of a token endpoint (RFC 6749 section 5.2), and what they mean here.

@@ -2,6 +2,7 @@ package import Delivery
 
 /// A provider's parsed discovery document (OpenID Connect Discovery, sections 3 and 4).
 package struct ProviderMetadata: Sendable {
+    /// Bytes of a URL that the sign-in provider names. A longer one is refused.
     package static let urlBytes: Int = 2_048
 
     package let authorization: ServiceAddress

@@ -38,7 +38,7 @@ package struct SinkMetrics: Sendable {
     package func append(_ sinks: [SubscriptionRow], logEnd: Sequence?, to output: inout [UInt8]) {
         var text = Exposition()
         text.metric(
-            "daybook_sink_position", "gauge", "The first sequence that a sink has not taken.")
+            "daybook_sink_position", "gauge", "The first sequence that a sink has not accepted.")
         for row in sinks { text.sample("{sink=\"\(row.name)\"}", row.position.value) }
         text.metric(
             "daybook_sink_behind_entries", "gauge", "Sequences between that and the log's end.")
@@ -47,7 +47,7 @@ package struct SinkMetrics: Sendable {
         }
         text.metric(
             "daybook_sink_troubled", "gauge",
-            "1 for a sink that is paused, or has taken nothing for 10 minutes.")
+            "1 for a sink that is paused, or has accepted nothing for 10 minutes.")
         for row in sinks {
             let isTroubled = row.sink?.pause != nil || row.sink?.trouble != nil
             text.sample("{sink=\"\(row.name)\"}", isTroubled ? 1 : 0)
@@ -60,7 +60,7 @@ package struct SinkMetrics: Sendable {
         }
         text.metric(
             "daybook_sink_last_success_timestamp_seconds", "gauge",
-            "When a sink's receiver last took events.")
+            "When a sink's receiver last accepted events. Missing until it has.")
         for row in sinks {
             guard let time = row.sink?.history.health.lastSuccessAt, time != .absent else {
                 continue
@@ -68,7 +68,8 @@ package struct SinkMetrics: Sendable {
             text.sample("{sink=\"\(row.name)\"}", UInt64(clamping: time.microseconds / 1_000_000))
         }
         text.metric(
-            "daybook_sink_requests_total", "counter", "Requests of this gateway, by outcome.")
+            "daybook_sink_requests_total", "counter",
+            "Requests of this gateway, by outcome: taken, taken-in-part, later, refused or paused.")
         for (sink, outcomes) in requests.sorted(by: { $0.key < $1.key }) {
             for (outcome, count) in outcomes.sorted(by: { $0.key < $1.key }) {
                 text.sample("{sink=\"\(sink)\",outcome=\"\(outcome)\"}", count)

@@ -87,7 +87,8 @@ enum SinkRoutes {
 
     // MARK: What the routes share
 
-    private static let name: NativeParameter = .path("name", of: .sink, "the sink's name")
+    private static let name: NativeParameter = .path(
+        "name", of: .sink, "the sink, as it was named at its creation")
     private static let address: RouteParameter = .optional(.address, .text(2_048, isName: true))
     private static let options: [RouteParameter] = Sink.Options.named.map {
         .optional($0.name, .flag)
@@ -96,7 +97,7 @@ enum SinkRoutes {
         [.required(.name, .slug), .required(.kind, .slug), address]
         + SubscriptionFilter.parameters + [.optional(.from, .moment)] + options
     private static let skippedRange: [NativeParameter] = [
-        name, .sequence("from", "the first sequence"),
+        name, .sequence("from", "the sequence at which the ranges begin"),
         .sequence("until", "the sequence to stop at, itself excluded"),
     ]
 

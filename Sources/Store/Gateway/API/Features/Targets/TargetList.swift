@@ -60,7 +60,7 @@ package enum TargetList {
     /// One label stands for all uses beyond the reach, so that the target does not look unused.
     private static func labels(of uses: [TargetUse], within reach: ObjectReach) -> [String] {
         let shown = uses.filter { reach.covers(.target(uses: [$0])) }.map(\.label)
-        return shown.count < uses.count ? shown + ["others beyond your reach"] : shown
+        return shown.count < uses.count ? shown + ["others beyond your scope"] : shown
     }
 
     /// A file hides a stored target of its name, as it does for deliveries.

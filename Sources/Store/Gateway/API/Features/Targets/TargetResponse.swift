@@ -28,7 +28,7 @@ package enum TargetResponse {
 
     /// `status`: the receiver's, if it responded. `error`: nil if it took the message.
     package static func tested(status: Int?, error: String?) -> Response {
-        let text = error ?? "the receiver took the test message"
+        let text = error ?? "the receiver accepted the test message"
         return .json(["ok": error == nil, "status": status, "text": text])
     }
 

@@ -10,7 +10,7 @@ enum TargetRoutes {
 
     static let index: Route = .init(
         [.get, .head], "/v1/targets",
-        summary: "List the targets, and whether this gateway sends mail",
+        summary: "List the targets (notification channels), and whether this gateway sends mail",
         permission: ("monitors", "index"), response: .json(TargetList.schema)
     ) { request, _, _, _ throws(Refusal) in
         .targets(reader: request.credential.authority)
@@ -116,7 +116,8 @@ enum TargetRoutes {
 
     // MARK: What the routes share
 
-    private static let name: NativeParameter = .path("name", of: .target, "the target's name")
+    private static let name: NativeParameter = .path(
+        "name", of: .target, "the target, without its kind")
     private static let secret: RouteParameter = .required(.secret, .text(EncryptedSecret.textBytes))
 
     private static func readKind(_ parameters: inout ParameterReader) -> Sink.Kind? {

@@ -8,6 +8,11 @@ import PeerWire
 import Records
 
 /// A gateway's mail: what it decides, and who carries that out.
+///
+/// It uses the directory's `MailServer` unless flags name a service, and keeps it while there is no
+/// majority. It claims no mail if it cannot decrypt the password, or if the host is an IP address that
+/// it may not reach. `mail test` sends directly, to try this gateway's settings. A monitor's test goes
+/// through the queue, and `MonitorTrial` waits for those results.
 final class MailWorkers: BackgroundWork {
     var desk: MailScheduler
     var metrics = MailMetrics()

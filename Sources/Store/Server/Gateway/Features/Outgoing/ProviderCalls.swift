@@ -8,7 +8,7 @@ import Records
 
 /// Asks the provider of sign-in on threads of their own, so that the loop goes on meanwhile.
 final class ProviderCalls {
-    /// Requests of one loop that wait for the provider. One more is `not-ready`.
+    /// Requests of one loop that wait for the sign-in provider. One more is `not-ready`.
     private static let limit: Int = 32
 
     /// The maximum number of pending sign-ins from one address.

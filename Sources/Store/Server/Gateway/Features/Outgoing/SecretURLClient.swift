@@ -5,7 +5,7 @@ import Records
 
 /// Posts to the URL of a target. It blocks, and no error has the URL.
 struct SecretURLClient: Sendable {
-    /// Bytes of a response that are read. The rest is ignored.
+    /// Bytes that are read of a chat service's response. The rest is ignored.
     private static let responseBytes: Int = 4_096
 
     enum Outcome {

@@ -5,7 +5,7 @@ import Records
 
 /// Hands the events of one sink over, one attempt after the other. It waits, so it has a thread of its own.
 struct SinkClient: ~Copyable {
-    /// Bytes of a response's body that are read. The rest is ignored.
+    /// Bytes that are read of a response of a sink's receiver. The rest is ignored.
     private static let responseBytes: Int = 64 * 1_024
 
     private let delivery: SinkDelivery

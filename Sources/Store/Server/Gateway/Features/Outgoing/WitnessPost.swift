@@ -27,6 +27,7 @@ final class WitnessPost: BackgroundWork {
 
     private static let timeouts: CurlTimeouts = .init(
         sendNanoseconds: 8_000_000_000, responseNanoseconds: 15_000_000_000)
+    /// Bytes that are read of a witness's response.
     private static let answerBytes = 16 * 1_024
 
     private var trackers: [WitnessTracker]
