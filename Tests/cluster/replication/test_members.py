@@ -28,7 +28,7 @@ def member(cluster, verb, node, *flags, code=0):
 def wipe_disk(cluster, load, node):
     """The node comes back with an empty directory. It says that it is refused, and does not count."""
     if cluster.leader() == node:
-        cluster.run("transfer", str(next(other for other in roles(cluster) if other != node)))
+        cluster.make_leader(next(other for other in roles(cluster) if other != node))
     cluster.kill(node)
     shutil.rmtree(cluster.data(node))
     cluster.init_node(node, "--join")

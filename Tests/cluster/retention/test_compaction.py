@@ -311,6 +311,6 @@ class TestCompaction:
 
     def test_the_returned_node_shows_the_same_events_when_it_leads(self, cluster, absent):
         rows = cluster.replay("resource=all")
-        cluster.run("transfer", str(absent))
+        cluster.make_leader(absent)
         kept = cluster.replay("resource=all")
         assert kept[: len(rows)] == rows

@@ -116,7 +116,7 @@ class TestEditsWithRightChecksums:
         cluster.kill(1)
         cluster.leader()
         for node in (2, 3):
-            cluster.run("transfer", str(node))
+            cluster.make_leader(node)
             assert cluster.replay("resource=all")[: len(rows)] == rows
         cluster.run("erase", "old", "--reason", "test", "--wait", code=3)
         cluster.stop_all()

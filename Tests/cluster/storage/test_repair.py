@@ -64,7 +64,7 @@ def restart_and_read(cluster, node, events):
     """Starts the node, makes it lead, and reads everything from it."""
     cluster.restart(node)
     cluster.until_equal()
-    cluster.run("transfer", str(node))
+    cluster.make_leader(node)
     assert_same_events(everything(cluster), events)
 
 
