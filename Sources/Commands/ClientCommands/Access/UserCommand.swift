@@ -93,7 +93,7 @@ package enum UserCommand {
         .value("phone", "NUMBER", "telephone number"), .value("company", "NAME", "company"),
         .repeated(
             "record", "KIND",
-            "instead of --access, an account type, which gives a role in each application that admits it: liaison (reads), client (records), "
+            "instead of --access, an account type, which gives a role in each application that admits account types: liaison (reads), client (records), "
                 + "employee (does both and corrects), or none; may be repeated"),
         .repeated(
             "role", "APP/ROLE", "replaces the assigned roles; none removes all; may be repeated"),

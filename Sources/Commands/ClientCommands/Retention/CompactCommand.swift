@@ -28,7 +28,7 @@ package enum CompactCommand {
                 An unchecked node does not change the exit code.
 
                 Fields of --wait --json:
-                  state            completed, no-majority or stopped
+                  state            completed, cancelled, stopped, no-majority, or "followed by another"
                   effect           the effect on the whole data directory; also with --dry-run
                   checked_nodes    nodes that have the new files and no old ones
                   unchecked_nodes  nodes that do not respond, were removed during the wait, or still

@@ -86,8 +86,8 @@ struct RestoreChecklist {
         }
         if loss.lostState != nil {
             items.append(
-                "Settings that only the snapshot had. Check sinks, subscriptions, monitors, alert "
-                    + "rules, and users of single sign-on.")
+                "Settings that only the lost .state file had. Check sinks, subscriptions, "
+                    + "monitors, alert rules, and users of single sign-on.")
         }
         if restored.isStateSalvaged {
             items.append("Positions of sinks and subscriptions: they may deliver events again.")

@@ -1,4 +1,4 @@
-// The tab Alerts: open incidents, monitors, targets and closed incidents. The console calls an incident an alert.
+// The tab Alerts: open incidents, monitors, targets and closed incidents.
 
 import { ask } from "./api.js";
 import { find, make, plural, say } from "./dom.js";

@@ -149,9 +149,9 @@ package struct ClientCheck: Sendable {
     private func limitation(_ route: Route, open: [UInt64]) -> String? {
         guard let sharedName else {
             return
-                "the cluster has no DNS name; "
+                "the cluster's DNS name is not set; "
                 + (joinsByList ? "DAYBOOK_SHARED_NAME" : "`daybook host invite --name NAME`")
-                + " on each host sets one"
+                + " on each host sets it"
         }
         return switch route {
         case .proxy: "\(sharedName) does not lead straight to the hosts, as with a proxy"

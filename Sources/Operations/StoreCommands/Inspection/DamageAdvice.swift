@@ -163,8 +163,8 @@ struct DamageAdvice {
         return StoreProblem(
             .failure, describe(reports),
             meaning:
-                "Do not stop Daybook: it cannot start without a snapshot. A backup makes it "
-                + "write a new one. BACKUP stands for a new directory.",
+                "Do not stop Daybook: it cannot start without an intact .state file. A backup "
+                + "makes it write a new one. BACKUP stands for a new directory.",
             command: "daybook backup BACKUP")
     }
 

@@ -61,10 +61,11 @@ package enum AppendCommand {
                 --checkpoint, so that its last lines are not missed.
 
                 A refused, broken or oversized event does not stop the others. Exits with 1 if events
-                were refused, the file cannot be read, or the cluster was restored meanwhile, and with 3
-                if it gave up. With --json, not_recorded counts the events that were given up, and
-                next_line is the --from-line at which to continue. Later lines may be recorded already;
-                the summary counts them, and sending them again is safe.
+                were refused, the file's content is not understood, or the cluster was restored meanwhile,
+                with 3 if it gave up, and with 4 if the file cannot be opened or read. With --json,
+                not_recorded counts the events that were given up, and next_line is the --from-line at
+                which to continue. Later lines may be recorded already; the summary counts them, and
+                sending them again is safe.
                 """,
             flags: Flag.connection + [
                 Flag.wait,

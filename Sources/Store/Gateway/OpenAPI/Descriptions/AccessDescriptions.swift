@@ -63,7 +63,7 @@ extension Descriptions {
 
         # Session
         id: The session's 16 public hexadecimal digits, where `token` is not shown.
-        token: The session's secret, to send as a bearer token. Only its owner gets it.
+        token: The session's secret, to send as a bearer token. It is shown only at login, and to requests that use this session. Lists never show it.
         user_id: The person who logged in.
         created_at: When the user logged in.
         expires_at: When the session ends; null if never.
@@ -169,7 +169,7 @@ extension Descriptions {
         gains: The permissions that the user gets.
         loses: The permissions that the user no longer has. A smaller scope is a loss.
         permissions: All that the user may do there afterwards.
-        reaching_all: Those of them whose scope is all applications.
+        reaching_all: The user's permissions afterwards whose scope is all applications.
 
         # AccessChanges.users.keeps
         way: What gives the rights: being a `cluster_administrator`, an `assigned` role, a provider's `group`, or an account type (`record`).
@@ -211,7 +211,7 @@ extension Descriptions {
 
         # Role create_role update_role
         permissions: What it allows, such as `audit_events_fmp/create`; a star is a wildcard.
-        reach: Its scope: the events of its `own` application, which is the default, or of `all`.
+        reach: The role's scope: the events of its `own` application, or of `all`. A new role gets `own` by default.
 
         # Role
         application: The slug of the application that it belongs to.
@@ -274,7 +274,7 @@ extension Descriptions {
         # GetSsoResponse PutSsoResponse put_sso
         issuer: The URL of the OpenID Connect provider.
         client_id: The name under which Daybook is registered at the provider.
-        redirect_uri: Where people return from the provider; at first the console's address.
+        redirect_uri: Where people return from the provider. The first setup requires it; before that, a read proposes the gateway's `--console-url`.
         scopes: What Daybook asks the provider for; at first `openid`, `email` and `profile`.
         claim: The claim whose values are mapped to roles; at first `groups`. It can be a path such as `realm_access.roles`.
         mapping: Up to 500 objects with `value`, `application` and `role`. A role that does not exist may name a level of access, and is stored as that level's role.
@@ -295,7 +295,7 @@ extension Descriptions {
         # GetSsoResponse PutSsoResponse
         has_key: Whether this gateway has the key that encrypts stored secrets.
         secret_readable: Whether this gateway can decrypt the client secret.
-        password_users: The users who log in with a password. Up to 1,000 are named.
+        password_users: The users who have a password, except cluster administrators. Up to 1,000 are named.
         kept_rights: The users with rights that the provider does not control. Up to 100 are named.
         problem: With `check`: why the provider cannot be used.
         links: The users whose links wait for an account at a new provider.

@@ -196,7 +196,7 @@ extension Descriptions {
 
         # .destinations .copies
         failed_at: When it failed, unless it has succeeded since.
-        failure: The error of that attempt.
+        failure: The error of the last attempt, if it failed.
 
         # .destinations
         host: The part of `destination` before its colon.
@@ -204,8 +204,8 @@ extension Descriptions {
         regular: Whether further backups are expected there.
         service: Whether the package's service makes these backups.
         succeeded_at: When the last good backup ended.
-        last_sequence: The newest event in that backup.
-        kept_until: The time by which later backups will have removed it.
+        last_sequence: The newest event in the last good backup.
+        kept_until: An estimate of when all backups that are now at this destination will be gone, if backups go on.
         late_at: When the next backup counts as late.
 
         # .destinations post_cluster_backups
@@ -239,7 +239,7 @@ extension Descriptions {
         holder: Whom the certificate is for.
         file: The path that it was read from.
         expires_at: The end of its validity.
-        days_left: The days until then; negative afterwards.
+        days_left: The days until `expires_at`; negative afterwards.
         external_issuer: The CA that issued it, if that is not the cluster's own.
         renewal_overdue: Whether such an external certificate should have been replaced by now.
         renews_itself: Its host replaces it without being asked.
@@ -400,7 +400,7 @@ extension Descriptions {
         voters: How many members count for the majority.
         members: All nodes, as the leader knows them.
         ended_tokens: After a removal: the host's own tokens, which no longer work, if the caller may list tokens.
-        active_tokens: After a removal: the working tokens that those made.
+        active_tokens: After a removal: the working tokens that were made with the removed host's tokens.
 
         # post_cluster_invitations
         digest: The SHA-256 of a new secret of 32 bytes, in hexadecimal.

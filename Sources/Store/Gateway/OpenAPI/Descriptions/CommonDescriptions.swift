@@ -5,7 +5,7 @@ extension Descriptions {
         code: The HTTP status of this response.
         status: The result as a fixed word. Each word has one HTTP status.
         message: The result as a sentence for people. Its wording may change.
-        data: The result of the request. A refusal has it only with `not-ready`.
+        data: The result of the request. An error has it only with `not-ready`, and with `mandrill-email-failed`, where the event is recorded.
         reason: Names the cause where a status has several, such as `disks-full`. Later releases may add reasons.
         errors: Every faulty parameter of the request.
         account: The provider's account with which a sign-in was refused.
@@ -57,7 +57,7 @@ extension Descriptions {
         page.size: Rows in a page: 50 by default, at most 1,000.
         page.number: The page to return, from 1. It is ignored with `page.after`.
         page.after: The `data.next` of the previous page.
-        sort.order: `asc` for ascending, or `desc` for descending.
+        sort.order: `asc` (the default) for ascending, or `desc` for descending.
 
         # index
         view: `full`, the default, returns whole rows. The other views return only the first attribute of each.

@@ -17,7 +17,7 @@ extension Descriptions {
         sequence: The revision's position in the log. It counts all events from 0, without gaps.
         revision: The number of this version of the event, from 1.
         recorded_at: When Daybook recorded the revision. It always increases.
-        duplicate: Whether this content was already recorded. Then nothing was appended, and the numbers are those of that revision.
+        duplicate: Whether nothing was appended. Then this content was already recorded, and the numbers are those of that revision; with `erased` there are no numbers.
         erased: An event with this `unique_id` was erased, so nothing was recorded.
         leaf_hash: The revision's hash in the log's Merkle tree.
         salt: The random bytes in `leaf_hash`. Keep them to verify the event later.
@@ -147,7 +147,7 @@ extension Descriptions {
         failed: Those whose outcome is `failed`.
         seconds: The sum of the durations, exact to the millisecond.
         longest_seconds: The duration of the longest finished run.
-        longest_sequence: Where that run is in the log.
+        longest_sequence: Where the longest run is in the log.
         median_seconds: The median duration, by nearest rank. It is within 1% of the true value, and exact if all durations are whole seconds up to two minutes.
         p95_seconds: The 95th percentile of the durations, as exact as the median.
         first_start_time: When the earliest of these runs began.
@@ -233,9 +233,9 @@ extension Descriptions {
         q: The query that its events must match.
         made_by: The id of the token or session that created it.
         created_at: When it was set up.
-        behind: The sequences between its position and the log's end, whether it selects them or not.
+        behind: The sequences between its position and the log's end, whether it selects them or not. A subscription has it only in the cluster's list.
         oldest_unread_at: In lists: when the oldest unread revision that it selects was recorded; null if there is none. It is missing without a leader, or if the search ran out of time; the next request continues that search.
-        oldest_unread_age_seconds: How long ago that was; 0 if nothing is unread.
+        oldest_unread_age_seconds: The age of the oldest unread revision; 0 if nothing is unread.
 
         # Subscription ResetSubscriptionResponse Cluster.overdue_subscriptions
         application: The slug of the application that owns it; empty if it has none.
@@ -284,10 +284,10 @@ extension Descriptions {
         state: `waiting` while no gateway delivers, and `failing` if the latest attempt failed.
         reason: Why it is paused, failing or waiting.
         skipped: How many events are listed as skipped.
-        resending: How many of those wait to be sent again.
+        resending: How many skipped events wait to be sent again.
         last_success_at: When the receiver last accepted events.
         last_error: Why the latest failed attempt failed.
-        last_error_at: When that was. It does not move while retries fail in the same way.
+        last_error_at: When `last_error` occurred. It does not move while retries fail in the same way.
 
         # GetSinksResponse
         sinks: All of the cluster's sinks, each with its state.

@@ -22,13 +22,11 @@ extension Descriptions {
         other_incidents: The open incidents that name no run. Only readers of all applications get them.
 
         # GetScriptsResponse.counts
-        scripts: How many there are, with or without a problem.
-
-        # GetScriptsResponse.counts PostMonitorPreviewsResponse.incidents
-        failing: Those whose last run with a result failed.
-        overdue: Those that missed a due time and its grace.
-        hung: Those with a run that is open past its limit.
-        slower: Those whose runs take much longer than before.
+        scripts: The number of scripts, with or without a problem.
+        failing: The number of scripts whose last run with a result failed.
+        overdue: The number of scripts that missed a due time and its grace.
+        hung: The number of scripts with a run that is open past its limit.
+        slower: The number of scripts whose runs take much longer than before.
 
         # GetScriptsResponse.days GetScriptsDetailResponse.days
         date: The local day, such as `2027-01-04`.
@@ -44,10 +42,12 @@ extension Descriptions {
         host_name: The computer that the script runs on.
 
         # Script GetScriptsDetailResponse.days GetScriptsDetailResponse.hosts
-        runs: How many events started in the counted days. Each counts once, by its current revision.
-        failures: How many of those runs failed.
-        median_seconds: The middle duration of the finished runs.
-        p95_seconds: The 95th percentile of those durations.
+        runs: How many events started in the counted days; in a day's row, on that day. Each counts once, by its current revision.
+        failures: How many of the counted runs failed.
+
+        # GetScriptsDetailResponse.days GetScriptsDetailResponse.hosts
+        median_seconds: The median duration of the finished runs that this row counts.
+        p95_seconds: The 95th percentile of the durations of the finished runs that this row counts.
 
         # Script GetScriptsDetailResponse.hosts
         last_run: The run that started most recently.
@@ -56,6 +56,8 @@ extension Descriptions {
         # Script
         hosts: The names of up to 20 computers that it ran on.
         host_count: How many computers it ran on.
+        median_seconds: The median duration of the finished runs of the last 35 days, or of the last 40 runs if those days have fewer. It does not depend on `days`.
+        p95_seconds: The 95th percentile of the durations, over the same runs as `median_seconds`.
         runs_by_day: The number of runs on each of `days`.
         failures_by_day: The number of failed runs on each of `days`.
         schedule_count: How many of its jobs have a schedule.
@@ -126,7 +128,7 @@ extension Descriptions {
         # .dismissals
         host_name: The only computer that it covers; missing if it covers all.
         scope: What it covers: the whole `script`, one `host`, or a job's `retirement`.
-        sequence: It covers the runs through this position in the log.
+        sequence: The dismissal covers the runs through this position in the log. A dismissal of `slower` instead covers all runs for 28 days.
         dismissed_at: When somebody made it.
         subject: The hash by which administrative events name the script.
         job: The hash by which they name the script on this host.
@@ -134,7 +136,7 @@ extension Descriptions {
         # post_scripts_dismiss
         host_name: Covers only this computer, instead of all that have the problem now.
         sequence: The value that the list of scripts has for this problem.
-        past_only: It can only be true, because the job stays watched.
+        past_only: Has no effect, because a dismissal never ends the watch of a job. False is refused for `overdue`.
 
         # post_scripts_undismiss
         host_name: Send it only if the dismissal had one.
@@ -163,7 +165,7 @@ extension Descriptions {
         max_duration_seconds: How long a run may take.
         failures: The failed runs in a row before an alert; 1 by default, and 0 for never.
         misses: The missed runs in a row before an alert; 1 by default.
-        hung: Reports runs that are open far longer than usual.
+        hung: Reports runs that are open far longer than usual. A monitor with `cron` or `interval_seconds` does so even if this is false, unless it has `max_duration_seconds`.
         slower: Reports scripts whose runs take much longer than before.
         targets: Whom to tell: mail addresses, or notification channels as `KIND:NAME`.
         from: The address that its mail is sent from.
@@ -175,7 +177,7 @@ extension Descriptions {
         reach: Its maker's scope, which an update can narrow. A monitor beyond the caller's scope is not listed, and is 403.
         created_at: When the monitor was made.
         changed_at: When its settings were last updated.
-        muted_until: Its messages are held until then.
+        muted_until: The time until which the monitor's messages are held.
         open_incidents: How many of its incidents have not ended.
         time_zone_in_effect: The zone in which `cron` is read.
         mail_deliveries: The last attempt for each of its mail addresses.
@@ -216,9 +218,9 @@ extension Descriptions {
 
         # MonitorCoverage
         scheduled: The jobs whose missed runs it reports.
-        unscheduled: The scripts that have no such job.
-        summary: The same in words for people.
-        waits_until: Until then, a problem waits for the events that an outage may have held up.
+        unscheduled: The number of scripts whose missed runs the monitor cannot report.
+        summary: What the monitor watches, in words for people.
+        waits_until: The time until which a problem waits for events that an outage may have held up.
 
         # GetMonitorsResponse
         monitors: Those within the caller's scope.
@@ -239,7 +241,13 @@ extension Descriptions {
         runs: How many runs it selects in that time.
         scripts: How many scripts those belong to.
         incidents: How many it would have opened, by problem.
-        examples: Some of those incidents.
+        examples: Some of the incidents that it would have opened.
+
+        # PostMonitorPreviewsResponse.incidents
+        failing: The number of incidents about failed runs.
+        overdue: The number of incidents about missed runs.
+        hung: The number of incidents about runs that stayed open past their limit.
+        slower: The number of incidents about scripts that became slower, or finished runs that exceeded `max_duration_seconds`.
         complete: False if a limit kept it from reading all of that history.
         watches: How many jobs it covers now.
 
@@ -258,9 +266,9 @@ extension Descriptions {
         opened_at: When the monitor noticed the problem. Figures such as `due_at` and `count` are those of that moment.
         closed_at: When the incident ended.
         ending: Why it ended. `withdrawn` means that the problem is gone although no run shows a recovery.
-        notified_at: When it was announced to the monitor's targets.
+        notified_at: When the latest alert or reminder about the incident was queued; missing if none was.
         run: The run that shows the problem; missing if that was removed, or the reader may not search it.
-        closing_run: The run that ended the incident, under the same conditions.
+        closing_run: The run that ended the incident; missing if there is none, it was removed, or the reader may not search it.
 
         # GetTargetsResponse
         targets: The names of the notification channels that alerts can go to.
@@ -300,7 +308,7 @@ extension Descriptions {
         insecure_plain: Allows a relay without TLS and login, which exposes messages.
 
         # put_mail
-        password: The secret of that login. It is stored encrypted, and a new `server` or `user` needs it.
+        password: The password of `user` at the mail server. It is stored encrypted, and a new `server` or `user` needs it.
 
         # MailServer
         configured: Whether the cluster stores a mail server.

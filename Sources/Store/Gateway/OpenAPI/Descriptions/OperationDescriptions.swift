@@ -43,12 +43,12 @@ extension Descriptions {
         read_notification: The first request sets `read_at`. Later ones change nothing.
         read_alert: Returns the text of the rules, and how Daybook has read it.
         update_alert: The new text replaces all rules. If it has an error, the old rules stay.
-        post_events: The body is NDJSON or one JSON array, of objects with the fields of a single post. Each line of the response has its own `code`, `status` and `data`. A refused event does not stop the others.
+        post_events: The body is NDJSON or one JSON array, of objects with the fields of a single post. Each line of the response has its own `code` and `status`, and for a recorded event the receipt in `data`. A refused event does not stop the others. The last lines can be missing; the header `Daybook-Events` counts all events.
         post_events_dry_run: Takes the body of a bulk post. Each line's `data` is the event as a read would return it. Whether it is already recorded is not checked.
         replay_events: Returns the matching revisions as NDJSON of the schema `Event`, or as Server-Sent Events. Without `follow`, the end is fixed when it begins. Administrative events also need `administration/replay`.
         get_event: An older revision also needs `audit_events_fmp/history`. An event beyond the caller's scope is 404, like an unknown one.
         get_volume: Returns the log's sequence at equal intervals. It needs the scope `all`.
-        get_export: Streams a replay as a file whose last line has the totals. Administrative events also need `administration/replay`.
+        get_export: Streams a replay as a file. CSV, NDJSON and JSON end with the totals, unless `closing_row` is false. Administrative events also need `administration/replay`.
         get_recording_period: Gives the `recorded_since` and `recorded_until` for a tar export. They differ from the start times for events that were imported or revised later.
         post_erasures: Hides the event at once, and a compaction then removes its bytes. Later posts under its `unique_id` are not recorded. An event under a legal hold is refused. The administrative event names the newest 1,000 erased revisions in `details.sequences`.
         post_erasures_batch: The status is 200 even if nothing was erased, so check each `outcome`. After a 503 some ids may be erased; repeat the request.
@@ -72,7 +72,7 @@ extension Descriptions {
         update_sink: Changes only what the request names. An empty condition removes that condition.
         get_sink_skipped: Returns ranges of sequences, each with the reason why it was not delivered.
         delete_sink_skipped: Takes ranges off the list without sending them. The bounds must not divide a range.
-        resend_sink: Queues the skipped ranges between the bounds for another attempt.
+        resend_sink: Queues each skipped range that overlaps the bounds for another attempt, as a whole.
         test_sink: Waits for the receiver. A failure is 502 `sink-not-reached`.
         get_self: Lets a client offer only the actions that will be allowed. Any valid token or session may ask.
         get_permissions: Runs the checks that each request would meet, and says why one would be refused.
@@ -135,7 +135,7 @@ extension Descriptions {
         get_monitors: Returns the settings and state of those within the caller's scope.
         get_monitor: Returns its settings, open incidents, next due times and maintenance windows.
         delete_monitor: The incidents end without a message.
-        update_monitor: Changes the fields that it names; null, an empty string or 0 clears one. Simultaneous updates are applied one after the other. It also needs `audit_events_fmp/index`.
+        update_monitor: Changes the fields that it names; null, an empty string or 0 clears one. Clearing `failures` turns alerts about failed runs off. Simultaneous updates are applied one after the other. It also needs `audit_events_fmp/index`.
         mute_monitor: The monitor still opens incidents. With `host_name`, `script_name`, `from` or `cron` it adds a maintenance window, unless the monitor has the same one.
         unmute_monitor: Maintenance windows that repeat, or have yet to begin, stay.
         remove_quiet_time_monitor: Takes the `id` of a maintenance window from the monitor's `quiet_times`.

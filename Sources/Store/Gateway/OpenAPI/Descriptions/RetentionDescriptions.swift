@@ -20,9 +20,9 @@ extension Descriptions {
         waits_for: With `latest`: the sinks and subscriptions for which unread revisions would stay.
         incidents_affected: The open incidents that would lose their runs, if there are any and the caller may list all monitors.
         events_dropped: With `drop-damaged`: how many unreadable revisions would be given up.
-        dropped_sequences: The ranges of the log that those are in.
+        dropped_sequences: The ranges of the log that have the unreadable revisions.
         holds_affected: With `drop-damaged`: how many held events would lose a revision.
-        held_unique_ids: The ids of those events, if the caller may list all holds.
+        held_unique_ids: The ids of the held events that would lose a revision, if the caller may list all holds.
         case_holds: With `drop-damaged`: the holds for cases that the caller may list. Nobody can tell whether they cover an unreadable event.
 
         # PostRetentionResponse
@@ -37,8 +37,8 @@ extension Descriptions {
         events_compacted: The revisions that become tombstones.
         events_erased: The revisions whose bytes go because of an erasure.
         events_expired: The revisions that go without a tombstone.
-        bytes_before: The size of the log's own files before the compaction.
-        bytes_after: The size of the log's own files afterwards.
+        bytes_before: The size before the compaction: of this segment in a preview, and in a node's status of the segments that it has processed.
+        bytes_after: The size after the compaction, of the segments that `bytes_before` counts.
 
         # .effect
         whole_events_gone: The events that lose their current revision by the policy; 0 for `drop-damaged`, which cannot tell.
@@ -51,7 +51,7 @@ extension Descriptions {
         kind: `sink` or `subscription`.
         name: What the reader is called in paths and lists.
         application: The slug of the application that owns it; empty if it has none.
-        exact: False if that is only an upper bound: for `drop-damaged`, and for subscriptions beyond the 256 readers furthest behind. Their conditions are not tested, and they get no notification.
+        exact: False if `revisions` is only an upper bound: for `drop-damaged`, and for subscriptions beyond the 256 readers furthest behind. Their conditions are not tested, and they get no notification.
         unread_since: After a compaction: since when it could have read the first spared revision, if it still has not.
 
         # .readers .waits_for
@@ -70,6 +70,7 @@ extension Descriptions {
         expired_through: Compactions up to this time may have expired from the list.
 
         # GetCompactionsResponse.runs
+        policy: What it removes, written as for `daybook compact`.
         sequence: The position of the administrative event that began it.
         written_by: The id of the token or session that began it.
         written_by_name: The present name of that token or user.
@@ -78,7 +79,6 @@ extension Descriptions {
         ended_at: When it finished or was stopped.
 
         # GetCompactionsResponse.runs PostCompactionsStopResponse Cluster.compaction.run
-        policy: What it removes, written as for `daybook compact`.
         started_at: When the compaction was ordered.
         revisions_removed: How many revisions lost their content.
         bytes_freed: By how much the segments shrank; negative if they grew.
@@ -86,6 +86,7 @@ extension Descriptions {
 
         # PostCompactionsStopResponse Cluster.compaction.run
         id: The index of the log entry that began it.
+        policy: The kind of compaction, without its days: `latest`, `newer-than`, `expire`, `drop-damaged` or `erasures`.
         state: `under-way`, `completed`, `cancelled` by an administrator, `stopped` by a restore or lost outputs, or `no-majority` if the nodes' outputs differ.
         segments: How many log files it covers.
         done_segments: How many of those are finished.
