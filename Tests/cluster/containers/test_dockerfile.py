@@ -1,4 +1,4 @@
-"""The Dockerfile builds from a source archive, and gives the image of tools/package. The README's demo runs in it."""
+"""The Dockerfile builds from a source archive, and gives the image of tools/package. The demo of start.md runs in it."""
 
 import os
 import re
@@ -20,7 +20,7 @@ BUILD_SECONDS = 7_200
 SETTINGS = ("Cmd", "Entrypoint", "ExposedPorts", "StopSignal", "User", "Volumes", "WorkingDir")
 CONTROL_C = b"\x03"
 BUILDERS = {"classic": "DOCKER_BUILDKIT=0", "buildkit": "DOCKER_BUILDKIT=1"}
-# Spares the compilation, for all builds but the README's.
+# Spares the compilation, for all builds but the demo's.
 PREBUILT = """#!/bin/sh -e
 test $# = 0
 test ! -e cluster/containers/.env

@@ -1,4 +1,5 @@
 # Renews the certificates that set-up.sh has made. Run it in the directory `cluster`.
+set -e
 
 daybook tls renew --dir tls
 for node in 1 2 3; do

@@ -1,4 +1,5 @@
 # Sets up three storage nodes behind a gateway: see docs/reference/manual-clusters.md. Run it only once.
+set -e
 
 # Make the cluster's files.
 mkdir -m 700 cluster && cd cluster

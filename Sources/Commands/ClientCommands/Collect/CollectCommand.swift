@@ -17,7 +17,8 @@ package enum CollectCommand {
 
                 Exits with 1 if a run or the token was refused, or no line about a schedule or run was
                 understood. Exits with 4 if the folder has no readable log, or the state file is locked
-                or cannot be written.
+                or cannot be written. Once --follow is running, only a refused token ends it. The other
+                problems give warnings.
 
                 The summary of --json includes:
                   runs                     runs that were read; with --state, only new or changed ones.

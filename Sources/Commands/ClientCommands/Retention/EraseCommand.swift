@@ -37,7 +37,7 @@ package enum EraseCommand {
 
                 Fields of --search with --json:
                   records_checked   false if Daybook's own records could not be searched
-                  records_erasable  false if they cannot be erased
+                  records_erasable  the same as records_checked; see remaining for what stays
                   remaining         what still has the text, as /v1/erasures/records lists it, with the
                                     further kinds held-records and spared-records
                 """,

@@ -28,7 +28,8 @@ package enum BackupCommand {
                 unread. The copy is not read back. `daybook restore` and `daybook verify` accept that
                 tar.
 
-                Exit codes:
+                As with other commands, a refused token exits with 1, a bad flag with 2, and an
+                unreachable server with 3. Further exit codes:
                   1  DESTINATION is a backup of another cluster or history, or no node's events agree
                      with the checkpoints. With list: a backup has lost its marker or record
                   2  DESTINATION is refused

@@ -65,9 +65,10 @@ extension DoctorCommand {
 
                 In a DIR with up to 256 MiB of segments it reads every event. In a larger one it checks
                 only the small files, the log's end, and the headers and sizes of segments; `daybook
-                verify` always reads every byte. File modes, free space and leftover copies fail doctor,
-                and are only notes for verify, which also checks read-only copies. Without DIR it knows
-                how each backup ended, but not the state of its files.
+                verify` always reads every byte. Wrong file modes, low disk space and an unused copy of
+                a restored log fail doctor. They are only notes for verify, which also checks read-only
+                copies. An old data directory from a restore or repair only gives a warning. Without DIR,
+                doctor knows how each backup ended, but not the state of its files.
 
                 Fields of --json:
                   state     well, to-do or not-serving
@@ -77,7 +78,8 @@ extension DoctorCommand {
                 --can-stop says yes only if no change of members is under way, and a majority of all
                 voters, without the node, passes every check:
                   - One gateway in --to reaches them all. Name gateways on hosts that stay up.
-                  - They answer the leader, and hear each other in both directions.
+                  - They answer the leader, and hear each other in both directions. If the leader
+                    stays, links that are not reported count as working.
                   - They have stored and applied the whole log as it was when the check began.
                   - They have the files of the last compaction, and disks above the watermark.
                   - No entry that the node may have whole is known to be damaged on all of them.
