@@ -4,9 +4,9 @@ extension Descriptions {
         # create_token
         name: A label for people. For a ping key it is required, and names the host that uses it.
         kind: `app` (the default), `admin` or `ping`.
-        permissions: Up to 64 that the caller holds, such as `audit_events_fmp/create`; a star is a wildcard. An `app` token gets those of the role `application` by default.
-        reach: Its scope: the events of its `own` application, or of `all`. An `app` token gets that of the role `application` by default.
-        expires_at: When it stops working. By default and at the latest that is when the caller's token does.
+        permissions: Up to 64 permissions that the caller holds, such as `audit_events_fmp/create`; a star is a wildcard. By default an `app` token gets those of the role `application`, and an `admin` token all. A ping key has only `audit_events_fmp/create`.
+        reach: The token's scope: the events of its `own` application, or of `all`. An `app` token gets that of the role `application` by default. An `admin` token always has `all`, and a ping key `own`.
+        expires_at: When the token stops working. By default and at the latest that is when the caller's token does.
 
         # revoke_token
         id: The 16 public hexadecimal digits of the token.
@@ -16,20 +16,20 @@ extension Descriptions {
 
         # Token MadeToken
         kind: `app` for a program, `admin` for an administrator, or `ping` for a key that only reports runs.
-        application: The slug of the application that owns it; empty for an administrator's token.
+        application: The slug of the application that owns the token; empty for an administrator's token.
         name: A label for people.
 
         # Token CreateTokenResponse.data
-        reach: Its scope: the events of its `own` application, or of `all`.
-        expires_at: When it stops working; missing if never.
+        reach: The token's scope: the events of its `own` application, or of `all`.
+        expires_at: When the token stops working; missing if never.
 
         # Token
-        permissions: What it may do, each as `RESOURCE/ACTION`; a star is a wildcard.
-        made_by: The id of the token that created it, or `SESSION/USER`.
+        permissions: What the token may do, each as `RESOURCE/ACTION`; a star is a wildcard.
+        made_by: The id of the token that created this one, or `SESSION/USER`.
         created_at: When the token was made.
-        revoked_at: When it was ended for good.
-        last_used_on: The date of its latest recorded use; null if there is none.
-        maker_deleted: The user who made it no longer exists.
+        revoked_at: When the token was ended for good.
+        last_used_on: The date of the token's latest recorded use; null if there is none.
+        maker_deleted: The user who made the token, directly or through other tokens, no longer exists.
 
         # CreateTokenResponse.data
         token: The secret. It is shown only once, so a repeated request does not get it.
@@ -70,11 +70,11 @@ extension Descriptions {
         application: The slug of the application for which `roles` are listed.
         user: The profile of the person who logged in.
         records: The user's account types: `client`, `employee` or `liaison`.
-        roles: The slugs of the user's roles in that application.
+        roles: The slugs of the user's roles in the session's `application`.
 
         # BeginSsoSessionResponse.data
-        state: Keep it, and compare it with the one that the browser brings back.
-        verifier: Keep it secret, and send it to `sessions/create_sso`.
+        state: A value to keep, and to compare with the `state` that the browser brings back.
+        verifier: A secret to keep, and to send to `sessions/create_sso`.
         url: The provider's page to send the browser to.
 
         # RefusedAccount
@@ -138,7 +138,7 @@ extension Descriptions {
 
         # AccessChanges
         count: The number of affected users.
-        locked_out: How many of them can no longer log in.
+        locked_out: How many of the affected users can no longer log in.
         may_be_locked_out: Users whose known groups give no role any more. Their next sign-in decides.
         sessions_ended: How many sessions end with the change.
         summary: The report in paragraphs for people. Its wording may change.
@@ -146,7 +146,7 @@ extension Descriptions {
 
         # AccessChanges.summary
         who: The users that this paragraph is about.
-        lines: The sentences about them.
+        lines: The sentences about the users of this paragraph.
 
         # AccessChanges.summary.lines
         text: One sentence for people.
@@ -158,7 +158,7 @@ extension Descriptions {
         locked_out: Whether the change takes away the user's last way to log in.
         sessions_ended: How many of this user's sessions end with the change.
         cluster_administrator: Whether the user may do everything, in all applications.
-        applications: Those in which the user's rights differ afterwards.
+        applications: The applications in which the user's rights differ afterwards.
         keeps: Other ways by which the user's rights stay.
         tokens: The ids of the working tokens of a user who loses rights.
         restore_command: A command line that lets the user in without the provider.
@@ -168,12 +168,12 @@ extension Descriptions {
         application: The slug of the application in which rights differ.
         gains: The permissions that the user gets.
         loses: The permissions that the user no longer has. A smaller scope is a loss.
-        permissions: All that the user may do there afterwards.
+        permissions: All that the user may do in this application afterwards.
         reaching_all: The user's permissions afterwards whose scope is all applications.
 
         # AccessChanges.users.keeps
         way: What gives the rights: being a `cluster_administrator`, an `assigned` role, a provider's `group`, or an account type (`record`).
-        role: The role that the user has in this way.
+        role: The role by which the user keeps rights.
 
         # Application ApplicationView
         id: The application's number in the cluster.
@@ -185,24 +185,24 @@ extension Descriptions {
         name: The name that people see; at first the slug.
 
         # ApplicationView
-        permissions: With `application_view=full`: what the caller may do there.
+        permissions: With `application_view=full`: what the caller may do in this application.
 
         # Application create_application update_application
         time_zone: The zone of times without an offset, such as `Europe/Vienna`.
         date_order: How dates such as 02/11/2026 are read: `mdy`, `dmy` or `ymd`. Until one is chosen, each post is judged by itself.
 
         # create_application
-        roles: Creates only these of the standard roles. An account type gives its role only if that is named here.
+        roles: Creates only these of the standard roles, without the permissions that the caller may not grant. An account type gives its role only if that is named here.
 
         # Application Role
         gains: After a creation or change: the roles by which users gain access.
 
         # Application
-        inherits: After its creation: what a deleted application with this slug left to it.
+        inherits: After a creation: what a deleted application with this slug left to the new one.
 
         # .gains
         role: The slug of the role that gives the access.
-        users: How many people gain it.
+        users: How many people gain access by the role.
         permissions: What the role allows.
         reach: The role's scope: the events of its `own` application, or of `all`.
 
@@ -210,11 +210,11 @@ extension Descriptions {
         slug: The role's short name within its application.
 
         # Role create_role update_role
-        permissions: What it allows, such as `audit_events_fmp/create`; a star is a wildcard.
+        permissions: What the role allows, such as `audit_events_fmp/create`; a star is a wildcard.
         reach: The role's scope: the events of its `own` application, or of `all`. A new role gets `own` by default.
 
         # Role
-        application: The slug of the application that it belongs to.
+        application: The slug of the application that the role belongs to.
         assigned_only: The account type of the same name does not give this role.
         access: The level of access that the role stands for.
 
@@ -228,11 +228,11 @@ extension Descriptions {
         route: A permission's name, such as `audit_events_fmp/create`. It stands for all routes that need it.
 
         # ListedService ListedRoute
-        deployed: False while it is withdrawn, and its requests get 404.
+        deployed: False while the service or route is withdrawn, and its requests get 404.
 
         # GetSelfResponse
         kind: Whether the caller is a program's `token` or a user's `session`.
-        id: The 16 public hexadecimal digits of that token or session.
+        id: The 16 public hexadecimal digits of the caller's token or session.
         application: The slug of the application that the request acts for.
         email: The address of the session's user.
         name: The user's full name, or the token's label.
@@ -243,24 +243,24 @@ extension Descriptions {
         date_order: How the caller's dates such as 02/11/2026 are read, if an order was chosen.
         linked: Whether the user is tied to an account at the sign-in provider.
         remember_me: Whether the user's sessions may last without a time limit.
-        applications: The slugs of those in which the user has a role. A cluster administrator gets no list.
+        applications: The slugs of the applications in which the user has a role. A cluster administrator gets no list.
 
         # GetPermissionsResponse
-        kind: What `who` turned out to name.
-        who: The token, user or role that the response is about.
-        email: The address, if it is a user.
-        administers_cluster: Whether it may do everything, in all applications.
+        kind: Whether the response is about a `token`, a `user` or a `role`.
+        who: The id of the token or user that the response is about, or the role as `APPLICATION/ROLE`.
+        email: The user's address, if the response is about a user.
+        administers_cluster: Whether the token, user or role may do everything, in all applications.
         may_register: A user without an account type, who can become a client without an administrator.
-        applications: For a user, if the request names none: each application in which the user has a role.
+        applications: For a user who is no cluster administrator, if neither the request nor the caller's credential names an application: each one in which the user has a role.
 
         # GetPermissionsResponse GetPermissionsResponse.applications
         application: The slug of the application for which `operations` holds.
         operations: Each thing that can be asked for, and whether it is allowed.
 
         # .operations
-        operation: Its name, usually the permission as `RESOURCE/ACTION`.
-        routes: The paths that it covers.
-        may: Whether a request for it would be allowed.
+        operation: The operation's name, usually the permission as `RESOURCE/ACTION`.
+        routes: The paths that the operation covers.
+        may: Whether a request for the operation would be allowed.
         reach: The scope: the user's own sessions and events (`self`), the `own` application, or `all`.
         why: The refusal that a request would get.
 
@@ -289,8 +289,8 @@ extension Descriptions {
 
         # .mapping
         value: A text in the claim, such as a group's name.
-        application: The slug of the application in which it gives a role.
-        role: The slug of the role that it gives.
+        application: The slug of the application in which the claim's value gives a role.
+        role: The slug of the role that the claim's value gives.
 
         # GetSsoResponse PutSsoResponse
         has_key: Whether this gateway has the key that encrypts stored secrets.
@@ -303,15 +303,15 @@ extension Descriptions {
         # .links
         until: When links stop being carried over.
         carried: The users whose next sign-in may move their link. Up to 1,000 are named.
-        not_carried: The users whose link it will not move. Up to 1,000 are named.
+        not_carried: The users whose next sign-in will not move their link. Up to 1,000 are named.
 
         # PostSsoTestResponse
         claims: Everything that the provider said about the person.
         values: The texts in the mapped claim.
-        roles: What those texts give, each as `APPLICATION/ROLE`.
+        roles: The roles that the mapped claim gives, each as `APPLICATION/ROLE`.
         outcome: What a real sign-in would lead to.
-        user: With `existing_user` or `needs_password`: that user's address.
+        user: With `existing_user` or `needs_password`: the existing user's address.
         problem: With `refused`: the cause, for people.
-        kept_rights: Names that user, if the user has rights that the provider does not control.
+        kept_rights: Names the existing user, if that user has rights that the provider does not control.
         """
 }

@@ -37,12 +37,12 @@ extension Descriptions {
         changed: Whether the change was made. It is false if `stop_at_lockout` stopped it.
 
         # Deleted
-        deleted: Always true: it no longer exists.
+        deleted: Always true: what the request named no longer exists.
 
         # .kept_rights .password_users .carried .not_carried .administrators .tokens_reaching_all .roles_reaching_all
         # .may_register .tokens_ending_at_upgrade .roles_narrowing_at_upgrade .tokens_of_absent_users .revoked_tokens_tried
-        count: How many there are in all.
-        first: The names of some or all of them.
+        count: How many users, tokens or roles there are in all, including those that `first` does not name.
+        first: The names of some or all of the counted users, tokens or roles.
 
         # compatible
         token: The caller's token, if there is no `Authorization` header.
@@ -70,7 +70,7 @@ extension Descriptions {
         # ListRolesResponse.data ListServicesResponse.data ListRoutesResponse.data ListNotificationsResponse.data
         results: The rows of this page.
         count: The number of matches on all pages, if the request asked for it.
-        next: Send it as `page.after` to get the next page. The last page has none.
+        next: The value to send as `page.after` for the next page. The last page has none.
 
         # headers
         Daybook-Log: Names the log. A restore makes a new one.

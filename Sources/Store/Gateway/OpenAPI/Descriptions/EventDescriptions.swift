@@ -4,7 +4,7 @@ extension Descriptions {
         # create_event
         unique_id: Names the run; a later post with this id revises it. It has no control characters, and is compared as bytes: an accented letter and a letter with a combining accent give two ids.
         script_name: The script or job that ran. It must not be empty.
-        host_name: The computer on which it ran. It must not be empty.
+        host_name: The computer on which the script ran. It must not be empty.
         file_name: The file or program that contains the script. It must not be empty.
         start_time: When the run began, such as `2027-01-04T02:30:00Z`. A time without an offset is in the application's zone.
         stop_time: When the run ended; leave it out while it runs. It must not be a second or more before `start_time`, and an earlier stop has the duration 0.
@@ -29,7 +29,7 @@ extension Descriptions {
         # Event FoundEvent
         unique_id: The id that the writer gave the run. All its revisions share it.
         script_name: The script or job that ran.
-        host_name: The computer on which it ran.
+        host_name: The computer on which the script ran.
         file_name: The file or program that contains the script.
         start_time: When the run began, as it was sent.
         stop_time: When the run ended, as it was sent.
@@ -41,7 +41,7 @@ extension Descriptions {
         duration_seconds: The time from start to stop.
         outcome: `ok` or `failed` if a note says so. Otherwise `ok` with a `stop_time`, and `running` without one.
         outcome_note: The index, from 0, of the note that decided the outcome.
-        outcome_rule: How that note decided: by a `stated` outcome, by another field of an object (`member`), or by its `text`.
+        outcome_rule: How a note decided the outcome: by a `stated` outcome, by another field of an object (`member`), or by its `text`.
         alerts_suppressed: The revision was posted with `alerts=false`.
         current: Present, as false, for a late start or a recovered revision that did not replace the current one.
         erased: The event was erased, and this row only marks its place.
@@ -50,24 +50,24 @@ extension Descriptions {
         revision: The number of this version of the event, from 1.
         recorded_at: When Daybook recorded the revision. It always increases.
         leaf_hash: The revision's hash in the log's Merkle tree.
-        application: The slug of the application that it was recorded for.
-        written_by: The id of the token that wrote it, or `SESSION/USER` for a session.
-        written_by_name: The present name of that token or user. Unlike the other fields, it can change.
+        application: The slug of the application that the event was recorded for.
+        written_by: The id of the token that wrote the revision, or `SESSION/USER` for a session.
+        written_by_name: The present name of the token or user that wrote the revision. Unlike the other fields, it can change.
 
         # ExportRow
         action: What an administrative event records, such as `tokens/create`.
-        subject: What that action was about, such as a token's id.
-        details: Further facts of that action. `changes` has the `old` and `new` value of each field; secrets are `[redacted]`.
+        subject: What the administrative action was about, such as a token's id.
+        details: Further facts of the administrative action. `changes` has the `old` and `new` value of each field; secrets are `[redacted]`.
         expired: This row stands for the consecutive expired events from `first_sequence` through `sequence`.
-        first_sequence: Where those expired events begin.
+        first_sequence: Where the expired events that this row stands for begin.
 
         # SubscriptionRow
         removal: With `removals`: says which revisions to delete from a copy.
         restart: With `removals`: says to empty the copy, and read again from 0.
 
         # Removal
-        reason: Why they are gone: `erased`, `expired`, `compacted` or `damaged`.
-        sequences: Ranges, each a pair of its first and last sequence. One may include sequences that the reader never got, and may come again.
+        reason: Why the revisions are gone: `erased`, `expired`, `compacted` or `damaged`.
+        sequences: The removed ranges, each a pair of its first and last sequence. One may include sequences that the reader never got, and may come again.
 
         # Restart
         reason: Why the copy cannot be corrected: `restored`, `outputs-lost`, `damaged` or `unlisted`.
@@ -114,7 +114,7 @@ extension Descriptions {
         results: The matching events of this page.
         count: The number of all matches, if the request asked for it. Unless `complete`, it is the number so far.
         complete: False if the request reached its limit of work. Then `results` may be empty: continue with `next`.
-        next: Send it as `page.after` to get the next page. It does not expire, but belongs to its conditions, order and reader.
+        next: The value to send as `page.after` for the next page. It does not expire, but belongs to its conditions, order and reader.
         read_as: The query in Daybook's own syntax, if `q` had to be translated.
         hint: Says why `q` may not select what was meant.
 
@@ -143,15 +143,15 @@ extension Descriptions {
 
         # Counts CountGroup CountBucket
         count: The number of matching events.
-        running: Those without a `stop_time`. They may also count as `failed`.
-        failed: Those whose outcome is `failed`.
+        running: The number of matching events without a `stop_time`. They may also count as `failed`.
+        failed: The number of matching events whose outcome is `failed`.
         seconds: The sum of the durations, exact to the millisecond.
         longest_seconds: The duration of the longest finished run.
         longest_sequence: Where the longest run is in the log.
         median_seconds: The median duration, by nearest rank. It is within 1% of the true value, and exact if all durations are whole seconds up to two minutes.
-        p95_seconds: The 95th percentile of the durations, as exact as the median.
-        first_start_time: When the earliest of these runs began.
-        last_start_time: When the latest of these runs began.
+        p95_seconds: The 95th percentile of the durations, as exact as `median_seconds`.
+        first_start_time: When the earliest of the counted runs began.
+        last_start_time: When the latest of the counted runs began.
 
         # Counts
         values: For each attribute in `by`, the figures of its listed values.
@@ -190,7 +190,7 @@ extension Descriptions {
 
         # GetVolumeResponse.buckets
         time: When the interval begins.
-        sequence: The first event that was recorded at or after that time.
+        sequence: The first event that was recorded at or after the interval's beginning.
 
         # GetExportResponse
         events: The exported rows, in the order of the log.
@@ -203,7 +203,7 @@ extension Descriptions {
         left_out: Counts the removed revisions that may have matched, and have no row.
         erasures_counted: Present, as false, if the reader may not learn of erasures.
         query: The `q` that selected the events.
-        query_time: The moment from which its relative times counted.
+        query_time: The moment from which the query's relative times counted.
 
         # ExportTotals.left_out
         compacted: Revisions whose content a compaction removed.
@@ -211,58 +211,58 @@ extension Descriptions {
         expired: Events that retention removed, if there are any.
 
         # GetRecordingPeriodResponse
-        recorded_since: The value to give this parameter of the export.
-        recorded_until: The value to give this parameter of the export. A period that has not ended gets none.
+        recorded_since: The value to give the export's parameter `recorded_since`.
+        recorded_until: The value to give the export's parameter `recorded_until`. A period that has not ended gets none.
         notes: With `complete`: sentences on how the archive differs from the period. They count up to 50,000 other events.
 
         # create_subscription post_sinks
-        name: What to call it in paths and lists.
+        name: What to call the subscription or sink in paths and lists.
         from: The sequence or time to begin at; by default the next new event.
 
         # create_subscription post_sinks update_sink Subscription Sink
         removals: Adds the rows that say which events to delete from a copy.
 
         # Subscription Sink ResetSubscriptionResponse
-        name: What it is called in paths and lists.
-        next_sequence: Its position: everything before this sequence is done with.
-        hint: Advice for people, such as that an existing one does not stand at `from`.
+        name: What the subscription or sink is called in paths and lists.
+        next_sequence: The subscription or sink's position: everything before this sequence is done with.
+        hint: Advice for people, such as that an existing subscription or sink does not stand at `from`.
 
         # Subscription Sink
-        filters: The conditions that select its events, as `NAME:VALUE`.
-        search.term: The text that its events must contain.
-        q: The query that its events must match.
-        made_by: The id of the token or session that created it.
-        created_at: When it was set up.
-        behind: The sequences between its position and the log's end, whether it selects them or not. A subscription has it only in the cluster's list.
-        oldest_unread_at: In lists: when the oldest unread revision that it selects was recorded; null if there is none. It is missing without a leader, or if the search ran out of time; the next request continues that search.
+        filters: The conditions that select the subscription or sink's events, as `NAME:VALUE`.
+        search.term: The text that the subscription or sink's events must contain.
+        q: The query that the subscription or sink's events must match.
+        made_by: The id of the token or session that created the subscription or sink.
+        created_at: When the subscription or sink was set up.
+        behind: The sequences between the subscription or sink's position and the log's end, whether it selects them or not. A subscription has it only in the cluster's list.
+        oldest_unread_at: In lists: when the oldest unread revision that the subscription or sink selects was recorded; null if there is none. It is missing without a leader, or if the search ran out of time; the next request continues that search.
         oldest_unread_age_seconds: The age of the oldest unread revision; 0 if nothing is unread.
 
         # Subscription ResetSubscriptionResponse Cluster.overdue_subscriptions
-        application: The slug of the application that owns it; empty if it has none.
+        application: The slug of the application that owns the subscription; empty if it has none.
 
         # Subscription
-        reach: Its creator's scope. With `all`, a caller with the scope `own` does not see it in lists, and gets 403 for it.
+        reach: The scope of the subscription's creator. With `all`, a caller with the scope `own` does not see it in lists, and gets 403 for it.
         read_until: When the present reader's lease ends.
 
         # GetSubscriptionsResponse GetClusterSubscriptionsResponse
-        subscriptions: Those that the caller may see. Sinks have their own list.
+        subscriptions: The subscriptions that the caller may see. Sinks have their own list.
 
         # reset_subscription
         from: The sequence or time to move to. It is required.
         dry_run: Only counts, and changes nothing.
 
         # ResetSubscriptionResponse
-        dry_run: Whether it was only counted, and not moved.
-        previous_sequence: Its position before the reset.
-        read_again: The revisions that it selects, and will return a second time.
-        skipped: The revisions that it selects, and will now never return.
-        may_lack: The reasons why other revisions in that range are gone.
+        dry_run: Whether the revisions were only counted, and the subscription was not moved.
+        previous_sequence: The subscription's position before the reset.
+        read_again: The revisions that the subscription selects, and will return a second time.
+        skipped: The revisions that the subscription selects, and will now never return.
+        may_lack: The reasons why revisions between the old and the new position are gone.
 
         # SubscriptionPage
         events: The next unacknowledged rows. There may be fewer than `limit`, even before the log's end.
         sequence: Acknowledge this to finish the whole page.
-        lease: Send it with all further requests. Other readers are refused until about 60 s after the last one.
-        generation: Send it with each acknowledgement. A reset, a restart row and a restore change it.
+        lease: The reader's lease, to send with all further requests. Other readers are refused until about 60 s after the last one.
+        generation: The value to send with each acknowledgement. A reset, a restart row and a restore change it.
         caught_up: Whether the page reaches the end of the log.
 
         # acknowledge_subscription
@@ -282,7 +282,7 @@ extension Descriptions {
 
         # Sink
         state: `waiting` while no gateway delivers, and `failing` if the latest attempt failed.
-        reason: Why it is paused, failing or waiting.
+        reason: Why the sink is paused, failing or waiting.
         skipped: How many events are listed as skipped.
         resending: How many skipped events wait to be sent again.
         last_success_at: When the receiver last accepted events.
@@ -301,7 +301,7 @@ extension Descriptions {
         count: The most events that the receiver lacks in this range.
         cause: `refused` for one event, `rejected` for part of an OTLP batch, or `passed` by a resume.
         reason: The cause in words for people.
-        skipped_at: When delivery went on without them.
+        skipped_at: When delivery went on without the events of this range.
         resending: Whether the range waits to be sent again.
 
         # TestSinkResponse

@@ -14,7 +14,7 @@ extension Descriptions {
 
         # GetScriptsResponse GetScriptsDismissalsResponse
         total: The number of rows on all pages.
-        next_offset: Send it as `offset` to get the next page. The last page has none.
+        next_offset: The value to send as `offset` for the next page. The last page has none.
 
         # GetScriptsResponse
         counts: How many scripts the search finds, in all and with each problem.
@@ -30,13 +30,13 @@ extension Descriptions {
 
         # GetScriptsResponse.days GetScriptsDetailResponse.days
         date: The local day, such as `2027-01-04`.
-        start: The moment at which it begins.
+        start: The moment at which the day begins.
         end: The moment at which the next day begins.
 
         # Script ScriptRun .dismissals .examples post_scripts_dismiss post_scripts_undismiss post_scripts_retire post_scripts_unretire
         script_name: The script, exactly as its events name it.
         file_name: The file or program that contains the script.
-        application: The slug of the application that its events were recorded for; empty if they have none.
+        application: The slug of the application that the script's events were recorded for; empty if they have none.
 
         # ScriptRun ScriptProblem .examples GetScriptsDetailResponse.hosts post_scripts_retire post_scripts_unretire
         host_name: The computer that the script runs on.
@@ -54,16 +54,16 @@ extension Descriptions {
         schedule: When runs are expected. For a whole script, it is that of the host that is due first.
 
         # Script
-        hosts: The names of up to 20 computers that it ran on.
-        host_count: How many computers it ran on.
+        hosts: The names of up to 20 computers that the script ran on.
+        host_count: How many computers the script ran on.
         median_seconds: The median duration of the finished runs of the last 35 days, or of the last 40 runs if those days have fewer. It does not depend on `days`.
         p95_seconds: The 95th percentile of the durations, over the same runs as `median_seconds`.
         runs_by_day: The number of runs on each of `days`.
         failures_by_day: The number of failed runs on each of `days`.
-        schedule_count: How many of its jobs have a schedule.
-        problems: What is wrong with it now. That depends on neither `days` nor `time_zone`.
+        schedule_count: How many of the script's jobs have a schedule.
+        problems: What is wrong with the script now. That depends on neither `days` nor `time_zone`.
         details: Up to 20 occurrences of each problem.
-        more_details: How many further occurrences there are.
+        more_details: How many occurrences of problems `details` leaves out.
         dismissed: The problems that a dismissal or retirement hides.
 
         # ScriptRun
@@ -101,12 +101,12 @@ extension Descriptions {
         message: The problem as a sentence for people.
         sequence: The newest run that has the problem. Send it to dismiss the problem.
         unique_id: The id of the event that shows the problem.
-        scope: What its dismissal covers: the whole `script`, one `host`, or a job's `retirement`.
-        incidents: The ids of the open incidents about it.
+        scope: What the problem's dismissal covers: the whole `script`, one `host`, or a job's `retirement`.
+        incidents: The ids of the open incidents about the problem.
         monitor: The name of the monitor, if only its rule finds the problem.
 
         # GetScriptsDetailResponse
-        script: The same row as in the list of scripts.
+        script: The script's row, as in the list of scripts.
         hosts: The figures of up to 200 computers, those with the latest runs.
         failures: Failed runs in groups by message, ignoring words with digits such as ids and times. Error codes such as `error 5` or `(401)` are kept apart.
         failures_read: How many of the newest failed runs the groups cover.
@@ -116,22 +116,22 @@ extension Descriptions {
         # GetScriptsDetailResponse.failures
         message: The error text of the group's newest run.
         varies: The runs' texts are not all the same.
-        count: How many runs failed in this way.
-        first: When the oldest of them started.
-        last: When the newest of them started.
-        sequence: The log position of the newest.
-        unique_id: The event id of the newest.
+        count: How many failed runs the group has.
+        first: When the group's oldest run started.
+        last: When the group's newest run started.
+        sequence: The log position of the group's newest run.
+        unique_id: The event id of the group's newest run.
 
         # GetScriptsDismissalsResponse
-        dismissals: Those in force, and the retirements, the newest first.
+        dismissals: The dismissals in force, and the retirements, the newest first.
 
         # .dismissals
-        host_name: The only computer that it covers; missing if it covers all.
-        scope: What it covers: the whole `script`, one `host`, or a job's `retirement`.
+        host_name: The only computer that the dismissal covers; missing if it covers all.
+        scope: What the dismissal covers: the whole `script`, one `host`, or a job's `retirement`.
         sequence: The dismissal covers the runs through this position in the log. A dismissal of `slower` instead covers all runs for 28 days.
-        dismissed_at: When somebody made it.
+        dismissed_at: When the dismissal or retirement was made.
         subject: The hash by which administrative events name the script.
-        job: The hash by which they name the script on this host.
+        job: The hash by which administrative events name the script on this host.
 
         # post_scripts_dismiss
         host_name: Covers only this computer, instead of all that have the problem now.
@@ -139,7 +139,7 @@ extension Descriptions {
         past_only: Has no effect, because a dismissal never ends the watch of a job. False is refused for `overdue`.
 
         # post_scripts_undismiss
-        host_name: Send it only if the dismissal had one.
+        host_name: The computer that the dismissal covers. Send it only if the dismissal named one.
 
         # PostScriptsDismissResponse PostScriptsUndismissResponse
         dismissed: Whether the problem is dismissed after this request.
@@ -168,31 +168,31 @@ extension Descriptions {
         hung: Reports runs that are open far longer than usual. A monitor with `cron` or `interval_seconds` does so even if this is false, unless it has `max_duration_seconds`.
         slower: Reports scripts whose runs take much longer than before.
         targets: Whom to tell: mail addresses, or notification channels as `KIND:NAME`.
-        from: The address that its mail is sent from.
+        from: The address that the monitor's mail is sent from.
         reminder_seconds: Repeats the message this often while an incident is open.
         include_notes: Puts the run's notes into messages.
 
         # Monitor
         id: The monitor's number in the cluster.
-        reach: Its maker's scope, which an update can narrow. A monitor beyond the caller's scope is not listed, and is 403.
+        reach: The scope of the monitor's maker, which an update can narrow. A monitor beyond the caller's scope is not listed, and is 403.
         created_at: When the monitor was made.
-        changed_at: When its settings were last updated.
+        changed_at: When the monitor's settings were last updated.
         muted_until: The time until which the monitor's messages are held.
-        open_incidents: How many of its incidents have not ended.
+        open_incidents: How many of the monitor's incidents have not ended.
         time_zone_in_effect: The zone in which `cron` is read.
-        mail_deliveries: The last attempt for each of its mail addresses.
+        mail_deliveries: The last attempt for each of the monitor's mail addresses.
         next_due: The next three due times of `cron`.
         error: Why this gateway cannot read the monitor.
-        watches: How many jobs it covers, up to 10 s ago.
-        hint: Why its query may not select what was meant.
-        quiet_times: Its maintenance windows that are not over.
+        watches: How many jobs the monitor covers, up to 10 s ago.
+        hint: Why the monitor's query may not select what was meant.
+        quiet_times: The monitor's maintenance windows that are not over.
         warning: A caution about the change that was just made, for people.
 
         # Monitor.mail_deliveries
         address: One of the monitor's mail recipients.
 
         # Monitor.mail_deliveries GetTargetsResponse.details MailServer
-        last_delivery: The result of the newest attempt to send there.
+        last_delivery: The result of the newest attempt to send to this address, target or mail server.
 
         # LastDelivery
         at: When the attempt was made.
@@ -202,28 +202,28 @@ extension Descriptions {
         # Monitor.quiet_times mute_monitor
         host_name: Holds only the messages about exactly this computer.
         script_name: Holds only the messages about exactly this script.
-        from: When it begins, with an offset; by default at once.
-        until: When it ends, with an offset.
-        cron: Begins it again at each due time of this cron expression.
+        from: When the maintenance window begins, with an offset; by default at once.
+        until: When the mute or maintenance window ends, with an offset.
+        cron: Begins the maintenance window again at each due time of this cron expression.
         time_zone: The zone in which `cron` is read.
-        duration_seconds: How long it lasts. `cron` requires it: the elapsed time from each due time, at most the time between two.
+        duration_seconds: How long the mute or maintenance window lasts. `cron` requires it: the elapsed time from each due time, at most the time between two.
 
         # Monitor.quiet_times remove_quiet_time_monitor
         id: The number of the maintenance window.
 
         # Monitor.quiet_times
-        active: Whether it holds messages now.
-        begins_at: When its next period starts, unless it is active.
-        ends_at: When its present or next period is over.
+        active: Whether the maintenance window holds messages now.
+        begins_at: When the maintenance window's next period starts, unless it is active.
+        ends_at: When the maintenance window's present or next period is over.
 
         # MonitorCoverage
-        scheduled: The jobs whose missed runs it reports.
+        scheduled: The jobs whose missed runs the monitor reports.
         unscheduled: The number of scripts whose missed runs the monitor cannot report.
         summary: What the monitor watches, in words for people.
         waits_until: The time until which a problem waits for events that an outage may have held up.
 
         # GetMonitorsResponse
-        monitors: Those within the caller's scope.
+        monitors: The monitors within the caller's scope.
         evaluated: Whether any gateway evaluates monitors.
 
         # TestMonitorResponse
@@ -232,40 +232,40 @@ extension Descriptions {
 
         # TestMonitorResponse.results
         target: A mail address, or a notification channel as `KIND:NAME`.
-        state: It is `waiting` after 20 s, or after 4 s if only another gateway could send. Undelivered messages stay queued.
+        state: How the test message fared. It is `waiting` after 20 s, or after 4 s if only another gateway could send. Undelivered messages stay queued.
         text: The result in words for people.
 
         # PostMonitorPreviewsResponse
         next_due: The schedule's next five due times.
         days: The length of the history that was tried.
-        runs: How many runs it selects in that time.
-        scripts: How many scripts those belong to.
-        incidents: How many it would have opened, by problem.
-        examples: Some of the incidents that it would have opened.
+        runs: How many runs the monitor selects in the history that was tried.
+        scripts: How many scripts the selected runs belong to.
+        incidents: How many incidents the monitor would have opened, by problem.
+        examples: Some of the incidents that the monitor would have opened.
 
         # PostMonitorPreviewsResponse.incidents
         failing: The number of incidents about failed runs.
         overdue: The number of incidents about missed runs.
         hung: The number of incidents about runs that stayed open past their limit.
         slower: The number of incidents about scripts that became slower, or finished runs that exceeded `max_duration_seconds`.
-        complete: False if a limit kept it from reading all of that history.
-        watches: How many jobs it covers now.
+        complete: False if a limit kept the preview from reading all of the history in `days`.
+        watches: How many jobs the monitor covers now.
 
         # .examples
         at: When the incident would have opened.
 
         # GetIncidentsResponse
-        incidents: Those of this page, the newest first.
-        open: How many have not ended, on all pages.
-        next: Send it as `before` to get the next page. The last page has none.
+        incidents: The incidents of this page, the newest first.
+        open: How many incidents have not ended, on all pages.
+        next: The value to send as `before` for the next page. The last page has none.
 
         # Incident
         id: The incident's number. Newer ones have higher numbers.
-        monitor: The name of the monitor that opened it.
+        monitor: The name of the monitor that opened the incident.
         state: Whether the problem still lasts.
         opened_at: When the monitor noticed the problem. Figures such as `due_at` and `count` are those of that moment.
         closed_at: When the incident ended.
-        ending: Why it ended. `withdrawn` means that the problem is gone although no run shows a recovery.
+        ending: Why the incident ended. `withdrawn` means that the problem is gone although no run shows a recovery.
         notified_at: When the latest alert or reminder about the incident was queued; missing if none was.
         run: The run that shows the problem; missing if that was removed, or the reader may not search it.
         closing_run: The run that ended the incident; missing if there is none, it was removed, or the reader may not search it.
@@ -273,7 +273,7 @@ extension Descriptions {
         # GetTargetsResponse
         targets: The names of the notification channels that alerts can go to.
         mail: Whether this gateway can deliver mail.
-        from: The usual sender of that mail.
+        from: The usual sender of this gateway's mail.
         details: The state of each target, including the heartbeat's.
         can_change: Whether the caller may create targets.
         has_key: Whether this gateway has the key that encrypts stored secrets.
@@ -283,9 +283,9 @@ extension Descriptions {
         kind: The service behind a stored target: `slack`, `teams`, `json`, `ntfy` or `pagerduty`.
 
         # GetTargetsResponse.details
-        source: Whether its secret is `stored` in the cluster, or a `file` in `--sink-secrets`. A file hides a stored target of its name.
-        readable: Whether this gateway can decrypt its secret.
-        used_by: What sends to it, for callers who may create targets.
+        source: Whether the target's secret is `stored` in the cluster, or a `file` in `--sink-secrets`. A file hides a stored target of its name.
+        readable: Whether this gateway can decrypt the target's secret.
+        used_by: What sends to the target, for callers who may create targets.
 
         # post_targets put_target
         secret: The URL and any header lines; for PagerDuty, the routing key. It is stored encrypted.
@@ -338,18 +338,18 @@ extension Descriptions {
 
         # ListedNotification ReadNotificationResponse.data
         state: What happened, as a fixed word such as `retrying`, `given-up` or `sink-paused`.
-        message: The same as a sentence for people.
-        mail: The number of the message, if it is about a single one.
+        message: What happened, as a sentence for people.
+        mail: The number of the message, if the notification is about a single one.
         recipient: The address or target that the message was for; may be empty.
         user_id: The user whom the message was for.
-        alert: The alert rule or monitor that it is about.
-        sink: The name of the sink that it is about.
-        subscription: The name of the subscription that it is about.
-        sequence: The log position of the event that it is about.
+        alert: The alert rule or monitor that the notification is about.
+        sink: The name of the sink that the notification is about.
+        subscription: The name of the subscription that the notification is about.
+        sequence: The log position of the event that the notification is about.
         attempts: How often Daybook has tried to send the message.
         reason: The cause, in words for people.
         created_at: When the notification first appeared.
-        updated_at: When it last changed.
-        read_at: When somebody marked it as read.
+        updated_at: When the notification last changed.
+        read_at: When somebody marked the notification as read.
         """
 }

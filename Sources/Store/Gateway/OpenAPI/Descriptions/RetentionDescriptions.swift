@@ -14,7 +14,7 @@ extension Descriptions {
         # PostCompactionsResponse PostRetentionResponse
         dry_run: This is a page of a preview. Add up the figures of all pages.
         segments: What would happen to each log file of this page.
-        next: Send it as `from` to get the next page; null after the last.
+        next: The value to send as `from` for the next page; null after the last.
         effect: How this page would change the leader's directory.
         readers: The sinks and subscriptions that would lose unread revisions, if the caller may list them. A sink's skipped events count as unread.
         waits_for: With `latest`: the sinks and subscriptions for which unread revisions would stay.
@@ -42,7 +42,7 @@ extension Descriptions {
 
         # .effect
         whole_events_gone: The events that lose their current revision by the policy; 0 for `drop-damaged`, which cannot tell.
-        directory_bytes: The change of the whole directory, which is the sum of the other three. Negative bytes are freed.
+        directory_bytes: The change of the whole directory: the sum of `segment_bytes`, `derived_bytes` and `preallocated_bytes`. Negative bytes are freed.
         segment_bytes: The change of the segments as stored, including those that are compressed because of the compaction.
         derived_bytes: The change of the files for index, tree, columns, places and state.
         preallocated_bytes: The change of the unused end of the open segment.
@@ -50,15 +50,15 @@ extension Descriptions {
         # .readers .waits_for .waited_for
         kind: `sink` or `subscription`.
         name: What the reader is called in paths and lists.
-        application: The slug of the application that owns it; empty if it has none.
+        application: The slug of the application that owns the sink or subscription; empty if it has none.
         exact: False if `revisions` is only an upper bound: for `drop-damaged`, and for subscriptions beyond the 256 readers furthest behind. Their conditions are not tested, and they get no notification.
-        unread_since: After a compaction: since when it could have read the first spared revision, if it still has not.
+        unread_since: After a compaction: since when the sink or subscription could have read the first spared revision, if it still has not.
 
         # .readers .waits_for
-        revisions: How many of its unread revisions would be removed, or spared.
+        revisions: How many of the reader's unread revisions would be removed, or spared.
 
         # .waited_for
-        revisions: How many of its unread revisions were spared.
+        revisions: How many of the reader's unread revisions were spared.
 
         # .dropped_sequences
         first: The sequence at which the range begins.
@@ -66,17 +66,17 @@ extension Descriptions {
 
         # GetCompactionsResponse
         runs: The compactions of this page, the newest first. What the log does not say is null.
-        next: Send it as `before` to get the next page; null after the last.
+        next: The value to send as `before` for the next page; null after the last.
         expired_through: Compactions up to this time may have expired from the list.
 
         # GetCompactionsResponse.runs
-        policy: What it removes, written as for `daybook compact`.
-        sequence: The position of the administrative event that began it.
-        written_by: The id of the token or session that began it.
-        written_by_name: The present name of that token or user.
-        scheduled: Whether the retention schedule began it.
-        result: `under-way`, or how it ended, such as `completed` or `cancelled`.
-        ended_at: When it finished or was stopped.
+        policy: What the compaction removes, written as for `daybook compact`.
+        sequence: The position of the administrative event that began the compaction.
+        written_by: The id of the token or session that began the compaction.
+        written_by_name: The present name of the token or user that began the compaction.
+        scheduled: Whether the retention schedule began the compaction.
+        result: `under-way`, or how the compaction ended, such as `completed` or `cancelled`.
+        ended_at: When the compaction finished or was stopped.
 
         # GetCompactionsResponse.runs PostCompactionsStopResponse Cluster.compaction.run
         started_at: When the compaction was ordered.
@@ -85,12 +85,12 @@ extension Descriptions {
         revisions_spared: The revisions that `latest` kept only because they were unread.
 
         # PostCompactionsStopResponse Cluster.compaction.run
-        id: The index of the log entry that began it.
+        id: The index of the log entry that began the compaction.
         policy: The kind of compaction, without its days: `latest`, `newer-than`, `expire`, `drop-damaged` or `erasures`.
         state: `under-way`, `completed`, `cancelled` by an administrator, `stopped` by a restore or lost outputs, or `no-majority` if the nodes' outputs differ.
-        segments: How many log files it covers.
-        done_segments: How many of those are finished.
-        waited_for: For cluster administrators: the 20 readers furthest behind, of those for which it spared revisions.
+        segments: How many log files the compaction covers.
+        done_segments: How many of the compaction's log files are finished.
+        waited_for: For cluster administrators: the 20 readers furthest behind, of those for which the compaction spared revisions.
 
         # Cluster.compaction
         run: The newest compaction; null if there has been none.
@@ -100,25 +100,25 @@ extension Descriptions {
         case_holds: The number of legal holds for cases.
 
         # Node.compaction
-        run: The id of the newest compaction that it knows.
+        run: The id of the newest compaction that the node knows.
         stage: `idle`, `working`, `made`, `withheld`, `failed` or `swapped`.
-        clock_ahead_ms: How far its clock is ahead of the log, if it took no part for that reason.
-        swapped_through: The log index of the newest compaction that its files show.
+        clock_ahead_ms: How far the node's clock is ahead of the log, if it took no part for that reason.
+        swapped_through: The log index of the newest compaction that the node's files show.
         settled: Whether no compaction is under way, and no replaced file is left.
         measuring: The node that got the order is still measuring. It waits up to 10 s after the compaction for compression and column files.
-        effect: The measured change of its directory. Scheduled compactions are not measured, and a restart forgets the result.
+        effect: The measured change of the node's directory. Scheduled compactions are not measured, and a restart forgets the result.
 
         # GetCompactionsWarningsResponse
         warnings: What stands in the way of this compaction, as sentences for people.
-        lagging_readers: Says so if the caller's preview cannot count some readers' losses.
+        lagging_readers: A warning, if the caller's preview cannot count some readers' losses.
         notes: Consequences of this policy that are easy to miss.
         backups: Given `rewritten_bytes` and `freed_bytes`: what backups on the same disk will copy.
         advice: Sentences to show for the sum of a preview's pages.
 
         # GetCompactionsWarningsResponse.advice
-        if_nothing_goes: Show it if no revision would be removed.
-        if_larger: Show it if the data would grow.
-        if_preallocated: Show it for a growth with `preallocated_bytes` above 0.
+        if_nothing_goes: The advice to show if no revision would be removed.
+        if_larger: The advice to show if the data would grow.
+        if_preallocated: The advice to show for a growth with `preallocated_bytes` above 0.
 
         # post_retention
         policy: What to remove: `latest`, `latest:DAYS`, `newer-than:DAYS` or `expire:DAYS`.
@@ -136,29 +136,29 @@ extension Descriptions {
         source: Whether the schedule is the cluster's `setting`, or comes from a node's `flags`.
 
         # Node.retention
-        ignored_flags: The schedule of its flags, if the cluster's setting overrides them.
+        ignored_flags: The schedule of the node's flags, if the cluster's setting overrides them.
 
         # GetRetentionResponse Cluster.retention
         next_run_at: When the next compaction is due; null if at once, or unknown.
         time_bound: The last compaction by age removed only what was recorded before this time.
-        held_back: Whether that bound is earlier than the policy asks for, as after a jump of the clock.
+        held_back: Whether `time_bound` is earlier than the policy asks for, as after a jump of the clock.
         set_at: When the setting was stored.
         suspended_by: Why nothing is removed for now: a `restore`, or an unfinished `upgrade`.
 
         # Cluster.retention
         period_count: How many applications have a shorter period of their own.
-        own_period: That of the reader's application, if periods differ and the reader may not list them.
+        own_period: The retention period of the reader's application, if periods differ and the reader may not list them.
         segments_to_record: The segments with earlier removals that are not recorded yet.
         oldest_pending_erasure: The log index of the oldest erasure whose bytes are still in files.
         oldest_event: The first event that is still stored; null if there is none.
 
         # Cluster.retention.own_period
         application: The slug of the reader's application.
-        days: The age from which the policy applies to its events.
+        days: The age from which the policy applies to the application's events.
 
         # Cluster.retention.oldest_event
-        sequence: Its position in the log.
-        recorded_at: When Daybook stored it.
+        sequence: The oldest stored event's position in the log.
+        recorded_at: When Daybook recorded the oldest stored event.
 
         # post_holds post_case_holds GetHoldsResponse.holds GetCaseHoldsResponse.case_holds
         reason: Why the events must be kept, for people.
@@ -196,8 +196,8 @@ extension Descriptions {
         started_before: Only events that started before this time.
 
         # GetCaseHoldResponse
-        events: How many the hold covers in this part of the log. Add up all pages.
-        next: Send it as `from` to get the next page; null after the last.
+        events: How many events the hold covers in this part of the log. Add up all pages.
+        next: The value to send as `from` for the next page; null after the last.
 
         # post_held_events post_erasures_batch
         unique_ids: The ids of up to 1,000 events.
@@ -210,7 +210,7 @@ extension Descriptions {
         case: The name of one hold for a case that covers the event, if the caller may learn it.
 
         # erase_event post_erasures post_erasures_batch post_erasures_records post_erasures_marks
-        reason: Why they are erased. It stays in the log, so leave personal data out.
+        reason: Why the erasure is made. It stays in the log, so leave personal data out.
 
         # EraseEventResponse.data PostErasuresResponse
         erased: Always true: the event can no longer be read.
@@ -222,14 +222,14 @@ extension Descriptions {
         log_index: The erasure hides the events on every node whose `applied` has reached this entry.
 
         # PostErasuresBatchResponse
-        erased: How many of the ids were erased.
+        erased: How many of the ids are erased, now or earlier.
         results: What happened to each id.
 
         # PostErasuresBatchResponse.results
         unique_id: One of the ids of the request.
-        outcome: `erased`, or why it was not.
-        sequence: The position of its newest erased revision.
-        detail: Why it was not erased, for people.
+        outcome: `erased`, now or earlier; or why the event was not: `held`, `not-found` or `permission-denied`.
+        sequence: The position of the event's newest erased revision, if the caller may erase in all applications.
+        detail: Why the event was not erased, for people.
 
         # post_erasures_records
         search.term: The text to look for in administrative events.
@@ -241,26 +241,26 @@ extension Descriptions {
         dry_run: Whether the records were only listed.
         can_erase: Always true in this release.
         records: The administrative events of this page that quote the text, and can be erased.
-        erased: How many of them were erased.
-        notifications: How many notifications have the text, and are erased with them.
-        remaining: What still has the text.
-        next: Send it as `from` to get the next page. The last page has none.
+        erased: How many administrative events of this page were erased; 0 in a dry run.
+        notifications: How many notifications have the text, and are erased with the records unless this is a dry run.
+        remaining: What still has the text after the erasure.
+        next: The value to send as `from` for the next page. The last page has none.
 
         # PostErasuresRecordsResponse.records
         sequence: The record's position in the log.
-        action: What it records, such as an export.
-        recorded_at: When that happened.
-        written_by: The id of the token or session that did it.
-        application: The slug of the application that it was done for.
+        action: What the administrative event records, such as an export.
+        recorded_at: When the administrative event was recorded.
+        written_by: The id of the token or session that did the recorded action.
+        application: The slug of the application that the recorded action was done for.
         subject: What the action was about, such as a subscription's name.
         address: Where a sink or a monitor sent to, unless that has the text.
 
         # PostErasuresRecordsResponse.remaining
         kind: The type of thing that has the text.
-        name: Its name or id; for a record, the action.
-        application: The slug of the application that it belongs to.
+        name: The name or id of what has the text; for a record, the action.
+        application: The slug of the application that owns what has the text.
         sequence: A record's position in the log.
-        awaits_upgrade: Only from older releases: it can be erased after `daybook upgrade finish`.
+        awaits_upgrade: Only from older releases: the record can be erased after `daybook upgrade finish`.
         spared: The record stays only because it quotes too little of the query.
         quiet_time: The id of the monitor's maintenance window that has the text.
 
