@@ -137,6 +137,8 @@ def expect_alarm(log, size):
     assert "does not continue" in log.cluster.run("status", code=None).stdout
     (notification,) = until(log.conflicts, 60, "there is a notification")
     assert notification["witness"] == NAME
+    schemas = log.cluster.call("GET", "/openapi.json")["components"]["schemas"]
+    assert notification.keys() <= schemas["ListedNotification"]["properties"].keys()
     assert re.search(rf"\b{size}\b", notification["reason"])
     assert COSIGNATURE not in log.get("/tlog/checkpoint"), "the witness has signed a fork"
 

@@ -345,6 +345,7 @@ extension Descriptions {
         alert: The alert rule or monitor that the notification is about.
         sink: The name of the sink that the notification is about.
         subscription: The name of the subscription that the notification is about.
+        witness: The name of the witness that signed a conflicting checkpoint.
         sequence: The log position of the event that the notification is about.
         attempts: How often Daybook has tried to send the message.
         reason: The cause, in words for people.

@@ -8,7 +8,8 @@ enum NotificationJSON {
         .required("id", .text()), .required("state", .text()), .required("message", .text()),
         .optional("mail", .integer()), .required("recipient", .text()),
         .optional("user_id", .text()), .optional("alert", .text()), .optional("sink", .text()),
-        .optional("subscription", .text()), .optional("sequence", .integer()),
+        .optional("subscription", .text()), .optional("witness", .text()),
+        .optional("sequence", .integer()),
         .required("attempts", .integer()), .required("reason", .text()),
         .required("created_at", .time), .required("updated_at", .time), .optional("read_at", .time),
     ])
