@@ -242,14 +242,14 @@ extension Descriptions {
         scripts: How many scripts the selected runs belong to.
         incidents: How many incidents the monitor would have opened, by problem.
         examples: Some of the incidents that the monitor would have opened.
+        complete: False if a limit kept the preview from reading all of the history in `days`.
+        watches: How many jobs the monitor covers now.
 
         # PostMonitorPreviewsResponse.incidents
         failing: The number of incidents about failed runs.
         overdue: The number of incidents about missed runs.
         hung: The number of incidents about runs that stayed open past their limit.
         slower: The number of incidents about scripts that became slower, or finished runs that exceeded `max_duration_seconds`.
-        complete: False if a limit kept the preview from reading all of the history in `days`.
-        watches: How many jobs the monitor covers now.
 
         # .examples
         at: When the incident would have opened.
