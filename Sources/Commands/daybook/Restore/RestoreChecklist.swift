@@ -131,7 +131,7 @@ struct RestoreChecklist {
         if case let expired = Int(clamping: restored.losses.expiredEvents), expired > 0 {
             items.append(
                 "\(Counted.text(expired, "event")) that had expired or been dropped as damaged. "
-                    + "Only older backups have them. If clients post them again, they are recorded as new."
+                    + "Only an older backup could have them. If clients post them again, they are recorded as new."
             )
         }
         items.append(

@@ -9,8 +9,9 @@ enum ServerCommandTable {
                 Only --data is needed. The first start creates DIR, and in it the file admin-token,
                 with which you log in. Other computers can connect only if you set --listen.
 
-                No store is created while this host has backups, a DAYBOOK_ variable is misspelt, or
-                a cluster's secret is set without its hosts. In a container, a new store serves HTTPS.
+                No store is created while the place of the nightly backups has any, a DAYBOOK_ variable
+                is misspelt, or a cluster's secret is set without its hosts. In a container, a new store
+                serves HTTPS.
 
                 It is a node and a gateway in one process, so the help of those two commands applies
                 too. Each of the two gets the whole of --query-memory-mib.

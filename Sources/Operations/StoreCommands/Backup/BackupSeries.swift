@@ -49,7 +49,8 @@ struct BackupSeries: Equatable, Sendable {
                 reason:
                     "\(name) is a backup of cluster \(marker.clusterID), which this server does "
                     + "not continue. Nothing was changed. If the server has lost its data, "
-                    + "bring it back with `daybook restore --replace`. Otherwise use a new directory"
+                    + "bring it back with `daybook restore --replace --keep-tokens --data DIR "
+                    + "BACKUP`. Otherwise use a new directory"
             )
         }
         return BackupSeries(number: marker.series.number + 1, beganAt: now)

@@ -57,7 +57,8 @@ struct FetchValidation {
             throw HistoryConflict(
                 reason: "\(name) is a backup of cluster \(known.clusterID), not of this one. A "
                     + "restored cluster is a new one: keep this backup, and use a new directory. If "
-                    + "the server has lost its data, bring it back with `daybook restore --replace`"
+                    + "the server has lost its data, bring it back with "
+                    + "`daybook restore --replace --keep-tokens --data DIR BACKUP`"
             )
         }
         guard next.lastIndex >= known.lastIndex else {

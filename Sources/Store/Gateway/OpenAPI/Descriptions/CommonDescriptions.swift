@@ -75,7 +75,7 @@ extension Descriptions {
         # headers
         Daybook-Log: Names the log. A restore makes a new one.
         Daybook-Events: Counts the events of a bulk post, as in `total=5, listed=5, refused=1, retry=0, first-failed=3`. `first-failed` counts from 1.
-        Daybook-Ignored-Parameters: The unknown parameters that a lenient route ignored.
+        Daybook-Ignored-Parameters: The unknown parameters of a request to a lenient route. They were ignored, except that a post keeps misspelt ones, and those that decide an outcome, in the event's notes.
         Daybook-Query-Time: The moment from which the relative times in `q` counted.
         Daybook-Query-Hint: Says why `q` may not select what was meant.
         Daybook-Times-Read: The moments that the request's times without an offset were read as. A date gives its beginning.
