@@ -66,15 +66,6 @@ package enum ExportReadme {
 
         """
 
-    /// Follows the default text if the export is long enough to have such lines.
-    package static let stretches: String = """
-
-        A long stretch of "other" events has leaf entries only at its ends. Between them, a line with
-        "subtree" stands for "count" events, and has only their common hash. Verifiers before release
-        0.8.0 cannot read such lines.
-
-        """
-
     /// Follows either text if the export begins before the newest expired event.
     package static let expiry: String = """
 

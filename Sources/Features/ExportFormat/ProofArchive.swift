@@ -220,9 +220,6 @@ package struct ProofArchive: Sendable {
         guard !hasBegun else { return }
         hasBegun = true
         var readme: String = isComplete ? ExportReadme.complete : ExportReadme.standard
-        if !isComplete, run.upperBound - run.lowerBound > OtherStretch.leafLimit {
-            readme += ExportReadme.stretches
-        }
         if mentionsExpiry { readme += ExportReadme.expiry }
         append(Array(readme.utf8), named: ExportReadme.name, to: &output)
         append(proof, named: Self.proofName, to: &output)

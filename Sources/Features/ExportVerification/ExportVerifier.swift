@@ -186,12 +186,8 @@ package struct ExportVerifier {
     }
 
     private func knows(readme: [UInt8]) -> Bool {
-        let texts: [String] =
-            layout == .complete
-            ? [ExportReadme.complete]
-            : [ExportReadme.standard, ExportReadme.standard + ExportReadme.stretches]
-        let known: [String] = texts + texts.map { $0 + ExportReadme.expiry }
-        return known.contains { readme.elementsEqual($0.utf8) }
+        let text: String = layout == .complete ? ExportReadme.complete : ExportReadme.standard
+        return [text, text + ExportReadme.expiry].contains { readme.elementsEqual($0.utf8) }
             || layout != .complete
                 && Self.earlierReadmes.contains(Hex.encode(SHA256().hash(readme)))
     }
