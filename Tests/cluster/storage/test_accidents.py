@@ -155,9 +155,10 @@ def follow_finding(site, is_repairable):
     if cluster.run("replay", "--resource", "all", "--wait", "0", code=None).returncode == 0:
         return
     (command,) = until(commands, 60, "the damage is a finding")
-    shutil.rmtree(site.root / "night", ignore_errors=True)
+    shutil.rmtree(cluster.directory / "night", ignore_errors=True)
     cluster.run("compact", "--dry-run", code=None)
-    assert cluster.run("backup", site.root / "night", "--wait", "1", code=None).returncode
+    backup = cluster.run("backup", cluster.directory / "night", "--wait", "1", code=None)
+    assert backup.returncode and "EACCES" not in backup.stderr, backup.output
     cluster.append([event("meanwhile")], site.client_token)
     site.shell(command + " || test $? = 1" * (not is_repairable))
     if is_repairable:
