@@ -26,6 +26,7 @@ LEFT_OUT = (
     *("hosts/test_package.py", "hosts/test_package_tool.py", "hosts/test_packaged_backups.py"),
     *("hosts/test_host_recipes.py", "hosts/test_joined_upgrade.py", "hosts/test_other_systems.py"),
     *("hosts/test_rehearsal.py", "hosts/test_shared_name.py", "backup/test_recovery.py"),
+    *("hosts/test_gateway_host.py", "hosts/test_returning_hosts.py", "containers/test_compose.py"),
 )
 # This test looks up a line of the new program in the release's sources.
 READS_SOURCES = "test_a_trap_leaves_one_log_line_with_its_source_line"
