@@ -237,6 +237,28 @@ struct MonitorRuleTests {
         #expect(bench.incidents == ["slower recovered"])
     }
 
+    @Test(arguments: [false, true])
+    func `a successor finishes a new monitor's first look, and reports no run twice`(isKilled: Bool)
+    {
+        var bench = MonitorBench()
+        bench.log.sliceLimit = 1
+        bench.post("before", script: "old", lasting: 61)
+        bench.create { ($0.grouping, $0.maxDurationSeconds) = (.script, 60) }
+        bench.post("1", lasting: nil)
+        bench.seconds = 100
+        bench.post("1", lasting: 100)
+        bench.post("2", script: "other")
+        var first = bench.newEngine()
+        for _ in 0..<100 where bench.incidents.isEmpty {
+            for report in bench.turn(&first) { bench.apply(report) }
+        }
+        #expect(bench.incidents == ["hung recovered"] && bench.book.monitors[0].coverage == nil)
+        bench.engine = isKilled ? nil : first
+        bench.wait(60)
+        #expect(bench.incidents == ["hung recovered", "slower"])
+        #expect(bench.all.last?.cause.run == .zero)
+    }
+
     @Test func `a new monitor finds what is slower and hung by the usual durations`() {
         var bench = MonitorBench()
         for day in (1...30).reversed() {

@@ -122,23 +122,26 @@ struct IncidentRules {
 
     /// `wasHung`: the job had an incident about a hanging run until now.
     func slower(wasHung: Bool) -> Opening? {
-        let isFirstLook: Bool = !isSettled && moment.isNew
         if let last = tooLong, moment.isRecent(last), !criteria.isDismissed(.slower, last) {
             let isKnown: Bool =
                 change?.earlier.map {
                     $0.counted.hasStopped || wasHung || criteria.isDismissed(.hung, $0)
                 } ?? false
-            if isFirstLook || !isKnown && change?.run.sequence == last.sequence {
+            if isFirstLook(at: last) || !isKnown && change?.run.sequence == last.sequence {
                 var cause = IncidentCause(run: last.sequence)
                 cause.limitMicroseconds = moment.plan.maxMicroseconds
                 return Opening(problem: .slower, cause: cause, host: last.host)
             }
         }
         guard let trend, let last = job.runs.lastStopped, !criteria.isDismissed(.slower, last),
-            isFirstLook || moment.isRecent(last)
+            isFirstLook(at: last) || moment.isRecent(last)
         else { return nil }
         return Opening(
             problem: .slower, cause: trend, host: rule.grouping == .host ? last.host : nil)
+    }
+
+    private func isFirstLook(at run: TrackedRun) -> Bool {
+        !isSettled && run.knownAt <= moment.firstLookThrough
     }
 
     /// The last run that has stopped, if it took longer than the rule allows.

@@ -24,8 +24,8 @@ struct JobMoment {
 
     let monitor: UInt64
     let criteria: JobCriteria
-    /// Whether the rule has never opened or closed an incident.
-    let isNew: Bool
+    /// The rule may not have judged the durations of runs that were known until then.
+    let firstLookThrough: Timestamp
     let time: EvaluationTime
     /// When the monitor last got a backdated run.
     let backdatedAt: Timestamp

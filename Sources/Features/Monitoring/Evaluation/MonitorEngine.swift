@@ -323,8 +323,7 @@ package struct MonitorEngine: Sendable {
             guard let row = book.monitor(state.id) else { continue }
             let isReplaced: Bool = live.states[state.id] != nil
             state.quietThrough = max(row.checkedThrough, isReplaced ? follower.logged : .absent)
-            let isUnseen = row.coverage == nil
-            state.isNew = !isReplaced && (isUnseen || row.checkedThrough <= row.changedAt)
+            if !isReplaced { state.firstLookThrough = Self.firstLookThrough(of: row) }
             state.watch.follow(row, book)
             state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
             // A hanging run may have been removed. Only the runs up to here show a successor that it is alive.
@@ -336,6 +335,13 @@ package struct MonitorEngine: Sendable {
             live.insert(state)
         }
         loads.failures += live.measure().map { ($0, LiveMonitors.memoryFault) }
+    }
+
+    /// A rule with progress but no coverage may have scripts that no gateway has judged yet. Its first
+    /// look goes on, but leaves out the runs since the rule, which were judged as they arrived.
+    private static func firstLookThrough(of row: MonitorRow) -> Timestamp {
+        guard row.checkedThrough > row.changedAt else { return .never }
+        return row.coverage == nil ? row.changedAt : .absent
     }
 
     // MARK: Reporting

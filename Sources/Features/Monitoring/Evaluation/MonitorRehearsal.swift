@@ -165,7 +165,7 @@ package struct MonitorRehearsal: Sendable {
         var state = MonitorState(
             id: stored?.id ?? .max, plan, changedAt: stored?.changedAt ?? start, next: .zero)
         if let stored { state.watch.follow(stored, currentBook) }
-        state.isNew = true
+        state.firstLookThrough = .never
         var (hosts, steps): ([Host], [Step]) = ([], [])
         // With too many runs it ends early. Leaving some out instead would look like misses.
         var total: Int = 0

@@ -25,7 +25,8 @@ struct MonitorState: Sendable {
     /// The first event that it has not had.
     var next: Sequence
     var quietThrough: Timestamp = .absent
-    var isNew: Bool = false
+    /// `JobMoment.firstLookThrough`.
+    var firstLookThrough: Timestamp = .absent
     /// Whether a revision may have given a run other names, so that its former job has it too.
     var hasRenamedRun: Bool = false
     /// Whether a job was judged since the book last had its `coverage`.
@@ -253,6 +254,6 @@ struct MonitorState: Sendable {
         JobMoment(
             monitor: id,
             criteria: JobCriteria(plan: plan, watch: watch, now: time.now, book: book),
-            isNew: isNew, time: time, backdatedAt: backdatedAt)
+            firstLookThrough: firstLookThrough, time: time, backdatedAt: backdatedAt)
     }
 }
