@@ -48,6 +48,7 @@ import Testing
             [sample.payload.count - 8 - Sample.reach.application.count]
         // Under older rules a report ends before its amount.
         case .compactionReport where sample.payload.first == 11: [sample.payload.count - 16]
+        case .nodeHealth: [Sample.written { Sample.health.disk.append(to: &$0) }.count]
         default: []
         }
     }

@@ -54,6 +54,11 @@ struct RecordedFramesTests {
         #expect(kinds == known)
     }
 
+    @Test func `the health that protocol 10 sends before a handshake is read`() throws {
+        let payload = Sample.written { Sample.health.disk.append(to: &$0) }
+        #expect(try Self.again(.nodeHealth, payload) == payload)
+    }
+
     /// Reads the payload and writes it again.
     private static func again(
         _ kind: FrameKind, _ payload: [UInt8]

@@ -5,8 +5,8 @@ package import Transparency
 /// The health report that nodes exchange once a second.
 package struct NodeHealth: Equatable, Sendable {
     package let disk: DiskSpace
-    /// The sender's wall clock.
-    package let clock: Timestamp
+    /// The sender's wall clock. Protocol 10 sends only `disk` in a report made before the handshake.
+    package let clock: Timestamp?
     /// How far the sender's tree over all events is; nil from who has none.
     package let tree: TreeRoot?
     /// The greatest tree that the sender knows a majority of the voters to have.
@@ -29,6 +29,10 @@ package struct NodeHealth: Equatable, Sendable {
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         disk = try DiskSpace(&cursor, bytes)
+        guard cursor.remaining > 0 else {
+            (clock, tree, agreed) = (nil, nil, nil)
+            return
+        }
         let clock = Timestamp(microseconds: try cursor.integer(bytes))
         // Reject values that could overflow later arithmetic.
         guard clock.microseconds.magnitude < 1 << 62 else {
@@ -47,6 +51,7 @@ package struct NodeHealth: Equatable, Sendable {
 
     package func append(to payload: inout [UInt8]) {
         disk.append(to: &payload)
+        guard let clock else { return }
         payload.append(littleEndian: clock.microseconds)
         guard let tree else { return }
         tree.append(to: &payload)

@@ -171,8 +171,8 @@ package struct Replica {
             case .nodeHealth:
                 var cursor = ByteCursor(payload)
                 let health = try NodeHealth(&cursor, bytes)
-                if log.placement.isPrompt(peer, now: turn.now) {
-                    clocks.note(health.clock, of: peer, now: turn.now)
+                if let clock = health.clock, log.placement.isPrompt(peer, now: turn.now) {
+                    clocks.note(clock, of: peer, now: turn.now)
                 }
                 log.disks.note(health.disk, of: peer, now: turn.now)
                 tree.note(health, of: peer)
