@@ -54,6 +54,19 @@ import Times
         #expect(text.selects([quotation]) == isErased)
     }
 
+    @Test(arguments: [
+        ("recorded:2027-01-10 id:x*", "recorded:(>=2027-01-10 <=2027-01-10) id:x*", true),
+        ("id:x* started:(>=2027-01-10 <=2027-01-10)", "id:x* started:2027-01-10", true),
+        ("recorded:2027-01-10 id:x*", "id:x*", false),
+        ("recorded:2027-01-10 id:x*", "recorded:2027-01-10 id:y*", false),
+    ])
+    func `a recorded query is the same however its times are written`(
+        query: String, recorded: String, isSame: Bool
+    ) throws {
+        let text = QuotedText(query: query, try Self.expression(query))
+        #expect(text.query(like: try Self.expression(recorded)) == (isSame ? query : nil))
+    }
+
     @Test(.timeLimit(.minutes(1))) func `deep nesting does not multiply the work`() throws {
         var expression = try Self.expression("ada")
         for _ in 0..<40 { expression = .all([expression, .term(.finished)]) }

@@ -37,7 +37,7 @@ struct QuotedText: Sendable {
     private let condition: Condition?
     /// A record of the very same query is always erased.
     private let query: String?
-    /// The query's terms, with nil for each time.
+    /// The query's terms, with one nil for adjacent times.
     private var terms: [QueryTerm?] = []
 
     init(term text: TextCondition) {
@@ -69,16 +69,17 @@ struct QuotedText: Sendable {
         terms = Self.termsWithoutTimes(expression)
     }
 
-    /// The query, if `recorded` differs from it only in its times. A command adds their offsets.
+    /// The query, if `recorded` differs from it only in its times. A command adds their offsets,
+    /// and writes a day as its first and last moment.
     func query(like recorded: QueryExpression) -> String? {
         Self.termsWithoutTimes(recorded) == terms ? query : nil
     }
 
     private static func termsWithoutTimes(_ expression: QueryExpression) -> [QueryTerm?] {
-        expression.terms.map { term in
+        expression.terms.reduce(into: []) { (terms: inout [QueryTerm?], term: QueryTerm) in
             switch term {
-            case .started, .recorded: nil
-            default: term
+            case .started, .recorded: if terms.last != .some(nil) { terms.append(nil) }
+            default: terms.append(term)
             }
         }
     }
