@@ -46,10 +46,10 @@ struct RecordedFramesTests {
         let kinds = Set(try Self.frames(of: version).map(\.kind))
         // The recorder causes no directory longer than a frame, no log that differs from the
         // majority's and no crash. Lease requests have replaced the uses of subscriptions.
-        // Stored rows came with protocol 11.
-        let absent: Set<FrameKind> = [
-            .directoryPart, .sealRequest, .readCrashed, .subscriptionUses, .storedRows,
+        var absent: Set<FrameKind> = [
+            .directoryPart, .sealRequest, .readCrashed, .subscriptionUses,
         ]
+        if version < StoredSlice.spoken { absent.insert(.storedRows) }
         let known = Set((0...UInt8.max).compactMap { FrameKind(rawValue: $0) }).subtracting(absent)
         #expect(kinds == known)
     }
@@ -146,6 +146,9 @@ struct RecordedFramesTests {
             var rows = 0..<0
             let head = try RowsHead(range, bytes, rows: &rows)
             return Sample.written { head.append(to: &$0) } + payload[rows]
+        case .storedRows:
+            let read = try StoredSlice(range, bytes)
+            return Sample.written { read.append(to: &$0) }
         case .query:
             let read = try Query(range, bytes)
             return Sample.written { read.append(to: &$0) }

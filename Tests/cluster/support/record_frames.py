@@ -21,12 +21,13 @@ from support.mandrill import Mandrill
 from support.members import members
 from support.ports import allocate
 from support.stored_files import is_compressed
-from support.wire import Connection, event, post, sensitive
+from support.wire import Connection, event, post, replay, sensitive
 
 # Missing are 28, 55 and 56, which need a differing log, a directory longer than a frame and a crash, and 38,
 # which lease requests replace from rules 4 on.
-KINDS = {1, 2, 3, *range(16, 22), *range(24, 28), *range(29, 38), 39, 40, *range(48, 55), 57}
+KINDS = {1, 2, 3, *range(16, 22), *range(24, 28), *range(29, 38), 39, 40, *range(48, 55), 57, 58}
 SESSION_USES = 36
+STORED_ROWS = 58
 OF_EACH_KIND = 8
 PAYLOAD_BYTES = 4096
 
@@ -99,7 +100,9 @@ class Recorded(Cluster):
     """Nodes whose addresses in the log are those of proxies."""
 
     def __init__(self, directory, tape):
-        super().__init__(directory, flags=SMALL_SEGMENTS, election_ms=400, token_flags=FULL_TOKEN)
+        # A replay gets stored rows only from a node with several readers.
+        flags = (*SMALL_SEGMENTS, "--readers", "2")
+        super().__init__(directory, flags=flags, election_ms=400, token_flags=FULL_TOKEN)
         self.own_ports = allocate(10)
         self.proxies = [Proxy(self.port + node, self.own_ports + node, tape) for node in self.founders]
 
@@ -179,6 +182,19 @@ def read_by_subscription(cluster):
     cluster.call("POST", "/v1/subscriptions/reader/acknowledge", acknowledgement, token=cluster.token)
 
 
+def replay_stored_rows(cluster, tape):
+    """A long replay gets archived entries as they are stored. Compressed ones are short enough to keep."""
+    for number in range(100):
+        cluster.append([event(f"long-{number}", notes=["x" * 30_000])], token=cluster.token)
+    cluster.seal()
+
+    def is_recorded():
+        replay(cluster.port, cluster.admin_token)
+        return tape.has(STORED_ROWS)
+
+    until(is_recorded, 60, "stored rows are sent", 1)
+
+
 def record(cluster, target, tape):
     greet_wrongly(cluster)
     cluster.post_revisions("first")
@@ -203,6 +219,7 @@ def record(cluster, target, tape):
     trim(kept)
     cluster.restart(1)
     install(cluster)
+    replay_stored_rows(cluster, tape)
     until(lambda: not tape.missing(), 60, f"frames of the kinds {tape.missing()}")
 
 

@@ -177,7 +177,7 @@ struct OperationExample: Sendable {
     private static let status: OperationExample = .init(
         response: .object(
             """
-            {"cluster_id":"981874aaba17d8e9c449160075ec4959","version":"0.8.0-dev","leader":1,\
+            {"cluster_id":"981874aaba17d8e9c449160075ec4959","version":"0.8.0","leader":1,\
             "term":1,"serves":true,"disks_full":false,"survives_node_loss":false,"commit":9,\
             "next_sequence":5,"upgrade":{"rules":9,"since":1,"newest_rules":9,"waits_for":[]},\
             "doubted_settings":[],"nodes":[{"id":1,"address":"127.0.0.1:18461","reachable":true,\
