@@ -184,8 +184,7 @@ def toggle_passwords(site):
 def change_groups(site):
     email = site.random.choice(PEOPLE)
     site.claims[email] = draw_claims(site)
-    if site.logins.get(email) == "provider":
-        site.logins[email] = "provider_if_mapped"
+    site.regrouped.add(email)
     site.sign_in(email)
 
 

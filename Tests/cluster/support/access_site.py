@@ -57,6 +57,8 @@ class AccessSite:
         self.sessions: list[Session] = []
         # Each person's groups at the provider, by claim.
         self.claims: dict[str, dict[str, list[str]]] = {}
+        # People whose groups have changed since Daybook last stored them.
+        self.regrouped: set[str] = set()
         # The last reports' statements: abilities by address and application, and logins by address.
         self.reported: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
         self.logins: dict[str, str] = {}
@@ -112,7 +114,8 @@ class AccessSite:
         is_known = not user or links or user.issuer == model.issuer or login == "provider_if_carried"
         assert is_admitted == bool(roles and is_known and not (user and user.is_suspended)), response.body
         if user and login and login != "password" and not links:
-            assert is_admitted == (login == "provider" or (login in OPEN_LOGINS and bool(roles))), login
+            is_promised = login == "provider" and email not in self.regrouped
+            assert is_admitted == (is_promised or (login in OPEN_LOGINS and bool(roles))), login
         if is_admitted:
             data = response.json["data"]
             user = model.users.setdefault(email, User(data["user_id"], has_password=False))
@@ -126,6 +129,10 @@ class AccessSite:
         elif user and user.issuer == model.issuer:
             # A refused sign-in also replaces the mapped roles.
             user.groups, user.mapped = groups, roles
+            if login == "provider" and not roles:
+                self.logins[email] = "provider_if_mapped"
+        if user and user.issuer == model.issuer:
+            self.regrouped.discard(email)
         # A sign-in has no report.
         self.reported |= {(email, slug): model.rights(email, slug) for slug in APPLICATIONS}
 
