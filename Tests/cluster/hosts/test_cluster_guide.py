@@ -124,6 +124,7 @@ class TestInvitedHosts:
         copy = site.new_host(COPY)
         site.invite(DB2, f"daybook host invite {COPY}", COPY)
         site.run(guide("member add 4", "cluster"), DB2)
+        site.until_done(guide("token reset", "cluster"), COPY)
         site.until_well()
         assert site.voters() == list(HOSTS)
         events = [row["unique_id"] for row in site.rows("replay")]
