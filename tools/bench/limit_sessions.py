@@ -21,7 +21,7 @@ from measuring import Failure
 
 HELLO, WELCOME, COMMAND, COMMAND_ANSWER = 1, 2, 34, 50
 # The versions of the protocol in which the frames below are the same.
-PROTOCOLS = (6, 10)
+PROTOCOLS = (10, 11)
 GATEWAY_ROLE = 2
 ADMINISTRATIVE = 2
 CREATE_SESSION = 11
