@@ -276,7 +276,8 @@ extension ClusterExamination {
     func forbiddenTargets(at gateway: (url: String, host: String)?) -> [Finding] {
         let names = view.forbiddenTargets ?? []
         let isShared = view.isServe && !view.isOneProcess
-        guard let first = names.first else { return [] }
+        // A rehearsal sends nothing, and does not take over the saved settings.
+        guard let first = names.first, !view.isRehearsal else { return [] }
         return [
             Finding(
                 .targetUnreadable, subject: "address",

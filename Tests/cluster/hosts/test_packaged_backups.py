@@ -305,7 +305,7 @@ def rehearsal_and_break_in(site):
         rehearse = replaced(guide("--rehearsal", PACKAGED_BACKUPS), {"tar --extract -Pf daybook-keys.tar &&": ""})
         site.host.run(f"{LOAD}BACKUP=$BACKUP_DIRECTORY\n{rehearse}")
         site.until_ready()
-        site.daybook("doctor")
+        assert "systemctl enable" not in site.daybook("doctor")
         flags = {"--keep-tokens": replaced(guide("--until", PACKAGED_BACKUPS), {"2026-03-01 14:00": "now"}).strip()}
         said = site.host.run(replaced(guide('restore "$BACKUP_DIRECTORY"', PACKAGED_BACKUPS), flags))
         site.until_ready()

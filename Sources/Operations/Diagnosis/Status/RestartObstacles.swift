@@ -38,8 +38,8 @@ package struct RestartObstacles: StatusObject {
 
 extension ClusterExamination {
     var restartWarnings: [String] {
-        // A replaced cluster is not meant to come back.
-        guard !view.isReplaced else { return [] }
+        // Neither a replaced cluster nor a rehearsal is meant to come back.
+        guard !view.isReplaced, !view.isRehearsal else { return [] }
         return nodes.flatMap { $0.restartObstacles.warnings(about: title($0)) }
             + view.restartObstacles.warnings(about: "The gateway")
     }
