@@ -37,6 +37,17 @@ def with_two_more_hosts(text):
     return text.replace(service, service + copies) + volumes
 
 
+def remove(compose, node):
+    """A leader hands over first, and gives that up if its successor is slow."""
+
+    def is_removed():
+        done = compose.run(replaced(block("member delete"), {"delete 2": f"delete {node}"}), code=None)
+        assert done.returncode == 0 or "transfer-abandoned" in done.stderr, done.stderr
+        return done.returncode == 0
+
+    eventually(is_removed, f"node {node} is removed")
+
+
 class TestThreeHosts:
     def test_each_host_backs_up_and_doctor_finds_nothing(self, compose):
         compose.start()
@@ -84,7 +95,7 @@ class TestThreeHosts:
         numbers = compose.until_whole()
         with compose.clients():
             for host in ("db4", "db5"):
-                compose.run(replaced(block("member delete"), {"delete 2": f"delete {numbers[host]}"}))
+                remove(compose, numbers[host])
             compose.run("docker compose stop db4 db5")
             edit(compose, lambda text: replaced(text, {"db1,db2,db3,db4,db5": "db1,db2,db3"}))
             compose.run(block("--can-stop"), seconds=900)
