@@ -41,7 +41,7 @@ package struct ClusterExamination {
         (view.isRehearsal ? [Self.rehearsalWarning] : []) + SigningFindings(self).warnings
             + CompactionObstacles(status: view).scheduleWarnings.map(LinkText.sentence)
             + LimitWarnings(view).warnings + setAsideWarnings + openProblemWarnings
-            + restartWarnings + AlertingFindings.warnings(view)
+            + restartWarnings + forbiddenTargetWarnings + AlertingFindings.warnings(view)
             + (view.isReplaced ? [] : ClientFindings(self)?.warnings ?? [])
     }
 

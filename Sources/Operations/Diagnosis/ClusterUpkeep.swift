@@ -276,7 +276,6 @@ extension ClusterExamination {
     func forbiddenTargets(at gateway: (url: String, host: String)?) -> [Finding] {
         let names = view.forbiddenTargets ?? []
         let isShared = view.isServe && !view.isOneProcess
-        // A rehearsal sends nothing, and does not take over the saved settings.
         guard let first = names.first, !view.isRehearsal else { return [] }
         return [
             Finding(
@@ -291,6 +290,17 @@ extension ClusterExamination {
                             + "succeeds on one says nothing about the others." : ""),
                 host: isShared ? "each host" : nil,
                 command: daybook("target test \(first)"))
+        ]
+    }
+
+    /// A rehearsal sends nothing, and one from a bucket runs without the saved settings.
+    var forbiddenTargetWarnings: [String] {
+        guard view.isRehearsal, let names = view.forbiddenTargets, !names.isEmpty else { return [] }
+        return [
+            "With this rehearsal's settings, a real server would not be allowed to send to "
+                + Self.list(names.prefix(10), of: names.count, "target")
+                + " Check that your saved settings have each one's host name in "
+                + "\(installation.setting("sink-allow"))."
         ]
     }
 

@@ -305,7 +305,8 @@ def rehearsal_and_break_in(site):
         rehearse = replaced(guide("--rehearsal", PACKAGED_BACKUPS), {"tar --extract -Pf daybook-keys.tar &&": ""})
         site.host.run(f"{LOAD}BACKUP=$BACKUP_DIRECTORY\n{rehearse}")
         site.until_ready()
-        assert "systemctl enable" not in site.daybook("doctor")
+        told = " ".join(site.daybook("doctor").split())
+        assert "systemctl enable" not in told and "a real server would not be allowed to send to" in told
         flags = {"--keep-tokens": replaced(guide("--until", PACKAGED_BACKUPS), {"2026-03-01 14:00": "now"}).strip()}
         said = site.host.run(replaced(guide('restore "$BACKUP_DIRECTORY"', PACKAGED_BACKUPS), flags))
         site.until_ready()

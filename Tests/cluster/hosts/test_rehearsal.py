@@ -85,7 +85,7 @@ def test_a_rehearsal_runs_through_a_day_unnoticed(tmp_path, base_system, package
         site.follow("--rehearsal", f"BACKUP={BACKUPS}")
         site.until_ready()
         assert "failed" in site.daybook("search") and "This is a rehearsal" in site.daybook("status")
-        site.daybook("doctor")
+        assert "allowed to send" not in " ".join(site.daybook("doctor").split())
         for command in ("target test target", "sink test sink", "sink test syslog", "mail test ops@example.com"):
             assert "rehearsal" in host.attempt(f"daybook {command}").stdout, command
         site.daybook("sink resume copy")
