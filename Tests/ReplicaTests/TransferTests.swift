@@ -57,6 +57,7 @@ struct TransferTests {
             return
         }
         #expect(detail.contains("Node 2") && detail.contains("whole log"))
+        #expect(detail.hasSuffix("Repeat the command."))
         #expect(node.replica.status(now: node.now).serves)
         try node.submit(3, [.init(note: 2)])
         node.turn()

@@ -39,13 +39,11 @@ def with_two_more_hosts(text):
 
 def remove(compose, node):
     """A leader hands over first, and gives that up if its successor is slow."""
-
-    def is_removed():
+    for _ in range(3):
         done = compose.run(replaced(block("member delete"), {"delete 2": f"delete {node}"}), code=None)
-        assert done.returncode == 0 or "transfer-abandoned" in done.stderr, done.stderr
-        return done.returncode == 0
-
-    eventually(is_removed, f"node {node} is removed")
+        if "transfer-abandoned" not in done.stderr:
+            break
+    assert done.returncode == 0, done.stderr
 
 
 class TestThreeHosts:

@@ -33,7 +33,7 @@ extension Administration {
             let lag = log.consensus.lastPosition.index.value - follower.matchIndex.value
             detail += lag == 0 ? ", though it has the whole log" : ": it lacks \(lag) entries"
         }
-        answer(.refused(.abandoned, detail: detail + "."), &turn) {
+        answer(.refused(.abandoned, detail: detail + ". Repeat the command."), &turn) {
             if case .handsOver = $0 { true } else { false }
         }
     }
