@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 # Raise it with each change. The seeds, the crash scripts, the drills and the attacks follow it, so
 # every change is tried on others than the one before, and whoever made it has run what everybody else will.
-ROUND = 49
+ROUND = 50
 
 
 class Run:
