@@ -3,7 +3,7 @@ import CCommit
 /// The version of this build, and the commit that it was built from.
 package struct Version {
     /// Ends in `-dev` between releases (docs/guides/upgrading.md).
-    package static let text = "0.8.0-dev"
+    package static let text = "0.8.0"
     package static let current = Version(stamp: unsafe String(cString: daybook_commit()))
 
     private static let dirtySuffix = ".dirty"

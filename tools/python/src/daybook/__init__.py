@@ -5,7 +5,7 @@ from ._errors import Error, MayLack, Refused, SpoolError, Unavailable
 from ._rows import Event, Receipt, Removal, Restart, Row
 from ._run import Run
 
-__version__ = "0.8.0.dev0"
+__version__ = "0.8.0"
 
 __all__ = [
     "Client",
