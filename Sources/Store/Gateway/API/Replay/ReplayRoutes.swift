@@ -18,7 +18,7 @@ enum ReplayRoutes {
                 "newest", .number(UInt64(UInt32.max)), "start with this many of the last events"),
             .query(
                 "purpose", .words(ErasureListing.purposes),
-                "list unique_ids as an erasure does, without recording the filter; needs permission to erase"
+                "list unique_ids as an erasure does; the filter is recorded unless the caller may erase"
             ),
             .query("follow", .flag, "keep the stream open and send new events"),
             .query(
