@@ -293,7 +293,8 @@ extension ClusterExamination {
         ]
     }
 
-    /// A rehearsal sends nothing, and one from a bucket runs without the saved settings.
+    /// In a rehearsal, forbidden targets are only a warning: it sends nothing, and one from a bucket
+    /// runs without the saved settings.
     var forbiddenTargetWarnings: [String] {
         guard view.isRehearsal, let names = view.forbiddenTargets, !names.isEmpty else { return [] }
         return [
