@@ -14,7 +14,7 @@ struct RecordedFramesTests {
         let payload: [UInt8]
     }
 
-    static let released = PeerVersion.allCases.filter { $0 <= .v10 }
+    static let released = PeerVersion.allCases.filter { $0 <= .v11 }
 
     static func frames(of version: PeerVersion) throws -> [Recorded] {
         let tests = "\(#filePath)".split(separator: "/").dropLast(2).joined(separator: "/")

@@ -13,7 +13,7 @@ import Testing
 
 /// The files of a node of an earlier release (`tools/record-release`), in a cluster of three.
 struct RecordedNodeTests {
-    static let released = LogRules.allCases.filter { $0 <= .v8 }
+    static let released = LogRules.allCases.filter { $0 <= .v9 }
     private static let input = FileName.segment(LogIndex(1))
 
     /// All of them, the inputs of a compaction among them.
